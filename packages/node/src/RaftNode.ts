@@ -20,6 +20,7 @@ import * as RaftConfig from "effect-raft/RaftConfig"
 import type { Fatal, MembershipError } from "effect-raft/RaftError"
 import type { NodeLayer } from "effect-raft/Replicated"
 import type { ReplicatedCron } from "effect-raft/ReplicatedCron"
+import { logInvalid, NodeLocation } from "effect-raft/shared/NodeSettings"
 import type { Storage, StorageError } from "effect-raft/Storage"
 import { Transport, type TransportError } from "effect-raft/Transport"
 import type * as Config from "effect/Config"
@@ -27,6 +28,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { ManagedRuntime } from "effect/ManagedRuntime"
 import type { Scope } from "effect/Scope"
+import { resolve } from "node:path"
 import * as DataDirectory from "./internal/dataDirectory.ts"
 import * as Settings from "./internal/settings.ts"
 import * as SharedRuntime from "./internal/sharedRuntime.ts"
@@ -110,14 +112,15 @@ export const layer = <const Selves extends ReadonlyArray<unknown>, E = never, R 
   Exclude<Exclude<R, Scope>, Provided<Selves[number]>>
 > =>
   Layer.unwrap(Effect.gen(function*() {
-    const config = yield* RaftConfig.makeConfig(yield* RaftConfig.RaftConfig)
-    const { address, directory, node, peers, transport } = yield* Settings.read(options)
+    const config = yield* Effect.tapError(RaftConfig.makeConfig(yield* RaftConfig.RaftConfig), logInvalid)
+    const { address, directory, node, peers, transport } = yield* Effect.tapError(Settings.read(options), logInvalid)
     const { database, log } = yield* DataDirectory.layoutOf(directory)
     const identity = peers && (yield* Effect.provideService(VolumeIdentity.of(log, node, peers), Transport, transport))
     const started = Startup.nodeOf<Selves>(services, { ...node, ...identity }, database).pipe(
       Layer.provide([
         FileStorage.layer({ directory: log }),
         Layer.succeed(Transport, transport),
+        Layer.succeed(NodeLocation, { address, directory: resolve(directory) }),
         Layer.succeed(RaftConfig.RaftConfig, config)
       ])
     )

@@ -48,6 +48,16 @@ describe("the application log", () => {
       assert.include(yield* logged({ LOGNAME: "ada", LOG_DIRECTORY: "/var/log" }), "n1 leads")
     }))
 
+  it.effect("prints a wrapped error's message once, with its stack and its other causes", () =>
+    Effect.gen(function*() {
+      const cause = new Error("the disk is full", { cause: new Error("ENOSPC") })
+      const failing = Logging.provide()(Effect.die(new Error(`cannot write: ${cause.message}`, { cause })))
+      yield* Effect.exit(Logging.provide()(failing))
+      const printed = (yield* TestConsole.errorLines).join()
+      assert.lengthOf(printed.split(cause.message), 2)
+      assert.match(printed, /Logging\.test\.ts.*ENOSPC/s)
+    }))
+
   it.effect("reports an application failure in the same format, and `runMain` does not report it again", () =>
     Effect.gen(function*() {
       const environment = ConfigProvider.layer(ConfigProvider.fromEnvRecord({ LOG_FORMAT: "json" }))

@@ -110,6 +110,7 @@ describe("a transfer", () => {
 
       assert.strictEqual(yield* rejectionOf(leader, "n4"), "NotVoter")
       assert.strictEqual(yield* rejectionOf(leader, "n9"), "NotVoter")
+      assert.match((yield* Effect.flip(leader.raft.transfer("n9"))).message, /n9 is not a member.*: n1, n2, n3$/)
       assert.strictEqual(yield* rejectionOf(other, leader.id), "NotLeader")
       assert.strictEqual((yield* nodes.awaitLeader).id, leader.id)
     })))

@@ -1,6 +1,7 @@
 /**
- * The `RAFT_*` variables of a node, for `@effect-raft/node`.
+ * The `RAFT_*` variables and the location of a node, for `@effect-raft/node`.
  *
  * @since 0.6.0
  */
-export { members, optional, readGiven, reject } from "../internal/hosting/envConfig.ts"
+export { logInvalid, members, optional, readGiven, reject } from "../internal/hosting/envConfig.ts"
+export { NodeLocation } from "../internal/observability/status/startLog.ts"

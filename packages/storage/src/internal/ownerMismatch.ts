@@ -10,6 +10,6 @@ export const errorOf = (path: string, offset: number | undefined, expected: Iden
       ...offset !== undefined && { offset },
       expected: describe(expected),
       found: describe(found),
-      ...found.cluster === expected.cluster && { owner: found.node }
+      ...found.cluster === expected.cluster ? { owner: found.node } : { cluster: found.cluster }
     })
   })

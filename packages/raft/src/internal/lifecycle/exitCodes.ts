@@ -31,9 +31,11 @@ const isPermanent = (error: unknown): boolean => {
   return error instanceof Config.ConfigError || error instanceof MembershipError
 }
 
+/** Whether the node stopped on purpose, and would stop again after a restart. */
+export const isLasting = ({ cause }: Fatal): boolean => cause instanceof Error && cause.cause === lasting
+
 /** The exit code for a fatal error. Log corruption gives 1, because a restarted node can determine what it lost. */
-export const ofFatal = ({ cause }: Fatal): number =>
-  cause instanceof Error && cause.cause === lasting ? needsOperator : 1
+export const ofFatal = (fatal: Fatal): number => isLasting(fatal) ? needsOperator : 1
 
 export const teardown: Runtime.Teardown = (exit, end) => {
   const error = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined

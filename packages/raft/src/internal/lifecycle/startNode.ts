@@ -46,6 +46,7 @@ import * as Timer from "../driver/timer.ts"
 import { typedMachine } from "../driver/typedMachine.ts"
 import { Counters } from "../observability/metrics/counters.ts"
 import * as Diagnostics from "../observability/status/diagnostics.ts"
+import * as StartLog from "../observability/status/startLog.ts"
 import * as StatusPublisher from "../observability/status/statusPublisher.ts"
 import * as CallSpans from "../observability/tracing/callSpans.ts"
 import * as NodeSpans from "../observability/tracing/nodeSpans.ts"
@@ -103,9 +104,10 @@ const recover = Effect.fnUntraced(function*(options: Options, settings: Config, 
   if (warning !== undefined) yield* Effect.logWarning(warning)
   const record = new OperatorStore({ storage, kept: recovered.alarms })
   const alarms = new Alarms({ record, clock: yield* Clock.Clock, id })
-  yield* Effect.forEach(alarms.all, ({ message }) => Effect.logWarning(`alarm not cleared yet: ${message}`), {
-    discard: true
-  })
+  for (const { about, kind, message } of alarms.all) {
+    // The replay check runs again, and either resolves its alarm about this node or logs the same text.
+    if (kind !== "replay" || about !== id) yield* Effect.logWarning(`alarm not cleared yet: ${message}`)
+  }
   const corruption = DiskAlarms.corruptionMessage(id, recovered)
   if (corruption !== undefined) {
     yield* Effect.logWarning(corruption)
@@ -261,6 +263,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   yield* Scope.provide(pollPeers(connection, handshake), networkScope)
   const problem = validateInitialMembers(state, options.bootstrap, connection)
   if (problem !== undefined) return yield* Effect.fail(new MembershipError({ reason: "Invalid", detail: problem }))
+  yield* StartLog.write(state)
   const parts = yield* Scope.provide(assemble(context, handshake, connection), networkScope)
   const { applier, commands, feed, operations, proposals, reads, writer } = parts
   const publisher = yield* StatusPublisher.make({ ...context, ...parts, cluster, connection, handshake, fallbacks })

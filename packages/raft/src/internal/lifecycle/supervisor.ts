@@ -6,6 +6,8 @@ import * as Exit from "effect/Exit"
 import type { NodeId } from "../../engine/data/LogPosition.ts"
 import { Fatal } from "../../RaftError.ts"
 import { StorageError } from "../../Storage.ts"
+import * as FailureLog from "../primitives/failureLog.ts"
+import { isLasting } from "./exitCodes.ts"
 
 type Failure = Fatal | StorageError
 
@@ -30,8 +32,11 @@ export const supervise = Effect.fnUntraced(function*(
   const stopped = yield* Deferred.make<Fatal>()
   const stop = Effect.fnUntraced(function*(exit: Exit.Exit<unknown, Failure>) {
     const fatal = reasonOf(exit)
+    // Log first, because `onStop` passes the error to callers that would report it too.
+    if (fatal.reason !== "Stopped") {
+      yield* FailureLog.once(`${id}: ${fatal.message}`, Cause.fail(fatal), !isLasting(fatal))
+    }
     yield* onStop(fatal)
-    if (fatal.reason !== "Stopped") yield* Effect.logError(`${id}: ${fatal.message}`, Cause.fail(fatal))
     yield* Deferred.succeed(stopped, fatal)
   })
   yield* Effect.all(fibers, { concurrency: "unbounded", discard: true }).pipe(

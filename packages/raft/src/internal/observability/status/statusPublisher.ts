@@ -14,6 +14,7 @@ import type { LeaderHistory } from "../history/leaderHistory.ts"
 import * as Metrics from "../metrics/metrics.ts"
 import type { NodeSpans } from "../tracing/nodeSpans.ts"
 import * as LocalHealth from "../warnings/localHealth.ts"
+import { OwnRemoval } from "../warnings/ownRemoval.ts"
 import { UnreachableMembers } from "../warnings/unreachableMembers.ts"
 import * as ProcessInfo from "./processInfo.ts"
 import * as RecoveryStart from "./recoveryStart.ts"
@@ -55,19 +56,7 @@ const storageReport = Effect.fnUntraced(function*({ clock, current }: Options) {
 })
 
 export const make = Effect.fnUntraced(function*(options: Options) {
-  const {
-    activity,
-    alarms,
-    applier,
-    connection,
-    current,
-    fallbacks,
-    events,
-    history,
-    handshake,
-    queryTime,
-    spans
-  } = options
+  const { activity, alarms, applier, connection, current, events, history, handshake, queryTime, spans } = options
   const report = yield* storageReport(options)
   let stopped: Fatal | undefined
   const statusNow = (): Status.Status => ({
@@ -77,10 +66,11 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     ...report()
   })
   const published = yield* SubscriptionRef.make(statusNow())
-  const { connectTo, setMembers } = makeContacts(connection, current, fallbacks)
+  const { connectTo, setMembers } = makeContacts(connection, current, options.fallbacks)
   yield* setMembers(current.state)
   const watch = new UnreachableMembers()
   const localHealth = new LocalHealth.LocalHealth()
+  const removal = new OwnRemoval()
   const metrics = yield* Metrics.make({ ...options, status: statusNow, watch })
 
   const publish = Effect.fnUntraced(function*(before: State, after: State) {
@@ -111,7 +101,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
       const memberLogs = logAll(watch.changes(after), Effect.logInfo)
       events.onIteration(after, watch.lost)
       const localLogs = logAll(localHealth.changes(before, after), logHealthChange)
-      const logs = both(handshake.warn(), both(memberLogs, localLogs))
+      const logs = both(both(handshake.warn(), removal.warn(after)), both(memberLogs, localLogs))
       const differs = Status.differs(before, after)
       if (!differs && before.successors === after.successors) return logs
       return both(logs, differs ? publish(before, after) : setMembers(after))
