@@ -15,6 +15,7 @@ interface Naming {
   readonly payload?: readonly [Codec, (index: number) => unknown]
   /** Whether a command for an unknown order succeeds without an effect. */
   readonly isLenient?: boolean
+  readonly queryError?: Codec
 }
 
 const nameOf = (index: number) => `order-${index * 7919}`
@@ -54,7 +55,9 @@ const shop = (
       Refund: onOrder,
       Cancel: onOrder
     },
-    queries: { Open: Replicated.query({ success: query[0] }) }
+    queries: {
+      Open: { ...Replicated.query({ success: query[0] }), ...naming.queryError && { error: naming.queryError } }
+    }
   }).toLayer(
     { orders: [], revenue: 0 },
     {
@@ -116,6 +119,16 @@ const namings: Readonly<Record<string, Naming>> = {
     payload: [Struct({ order: Text, token: Text }), (index) => ({ order: nameOf(index), token: uuidOf(index) })]
   },
   "returned only by a query": { reply: [Schema.Null, () => null], query: [List(Text), (all) => all.map(nameOf)] },
+  "returned only in a query's successful Result": {
+    reply: [Schema.Null, () => null],
+    query: [List(Text), (all) => Result.succeed(all.map(nameOf))],
+    queryError: Schema.Null
+  },
+  "returned only in a query's error": {
+    reply: [Schema.Null, () => null],
+    query: [Schema.Null, (all) => Result.fail(all.map(nameOf))],
+    queryError: List(Text)
+  },
   "stored, but never returned": {
     reply: [Schema.Null, () => null],
     payload: [Struct({ at: Int }), (at) => ({ at })]

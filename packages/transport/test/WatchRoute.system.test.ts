@@ -1,7 +1,7 @@
 import * as WatchRoute from "@effect-raft/transport/WatchRoute"
 import { NodeHttpServer } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Exit, HashMap, Layer, Option, Schema, Scope } from "effect"
+import { Context, Effect, Exit, HashMap, Layer, Option, Result, Schema, Scope } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Replicated from "effect-raft/Replicated"
@@ -15,6 +15,7 @@ class Flags extends Replicated.Service<Flags>()("app/Flags", {
   commands: { Set: Replicated.command({ payload: { name: Schema.String, text: Schema.String } }) },
   queries: {
     Get: Replicated.query({ payload: { name: Schema.String }, success: Schema.Option(Schema.String) }),
+    Find: Replicated.query({ payload: { name: Schema.String }, success: Schema.String, error: Schema.String }),
     Some: Replicated.query({
       payload: { count: Schema.Int, user: Schema.optionalKey(Schema.String) },
       success: Schema.String
@@ -24,6 +25,7 @@ class Flags extends Replicated.Service<Flags>()("app/Flags", {
   static readonly layer = Flags.toLayer(HashMap.empty(), {
     Set: (flags, { name, text }) => [HashMap.set(flags, name, text), undefined],
     Get: (flags, { name }) => HashMap.get(flags, name),
+    Find: (flags, { name }) => Result.fromOption(HashMap.get(flags, name), () => "unset"),
     Some: (_, { count, user }) => `${count} of ${user}`
   })
 }
@@ -36,6 +38,7 @@ const node = Flags.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address:
 const user = HttpServerRequest.use(({ headers }) => Effect.succeed({ user: headers["x-user"] ?? "nobody" }))
 const routes = Layer.mergeAll(
   WatchRoute.layer("/flags/:name", Flags, "Get"),
+  WatchRoute.layer("/find/:name", Flags, "Find"),
   WatchRoute.layer("/few/:name", Flags, "Get", { maxStreams: 1 }),
   WatchRoute.layer("/some", Flags, "Some", { fields: user }),
   WatchRoute.layer("/named/:name", Flags, "Get", { hosts: ["app.example"] })
@@ -63,10 +66,10 @@ const open = Effect.fnUntraced(function*(url: string, headers: Record<string, st
   let text = ""
   const event = Effect.promise(async () => {
     for (;;) {
-      const found = /id: ([^\n]*)\ndata: ([^\n]*)\n\n/.exec(text)
+      const found = /(?:event: (\w+)\n)?id: ([^\n]*)\ndata: ([^\n]*)\n\n/.exec(text)
       if (found !== null) {
         text = text.slice(found.index + found[0].length)
-        return { id: found[1]!, data: JSON.parse(found[2]!) }
+        return { type: found[1] ?? "message", id: found[2]!, data: JSON.parse(found[3]!) }
       }
       const { done, value } = await reader.read()
       if (done) return { id: "the end", data: text }
@@ -88,6 +91,18 @@ describe("a watched query as server-sent events", () => {
         yield* flags.Set({ name: "a b", text })
         assert.deepStrictEqual((yield* event).data, { _tag: "Some", value: text })
       }
+    }).pipe(quiet))
+
+  it.live("sends a declared error as a failure event, and continues with a result that has the same JSON", () =>
+    Effect.gen(function*() {
+      const { flags, url } = yield* serve
+      const first = yield* open(`${url}/find/a`)
+      const failure = yield* first.event
+      assert.include(failure, { type: "failure", data: "unset" })
+      const reconnected = yield* open(`${url}/find/a`, { "last-event-id": failure.id })
+      yield* flags.Set({ name: "b", text: "unrelated" })
+      yield* flags.Set({ name: "a", text: "unset" })
+      for (const { event } of [first, reconnected]) assert.include(yield* event, { type: "message", data: "unset" })
     }).pipe(quiet))
 
   it.live("sends a reconnecting browser only changed results", () =>

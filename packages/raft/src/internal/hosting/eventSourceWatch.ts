@@ -25,8 +25,16 @@ export type PlainNews =
   }
   /** The result did not change within ten seconds. */
   | { readonly _tag: "Same" }
-  /** This node cannot serve the query now. Another node may be able to. */
-  | { readonly _tag: "Absent" }
+  /** There is no result. Unless `error` is set, this node cannot serve the query now, and another node may. */
+  | {
+    readonly _tag: "Absent"
+    /**
+     * The declared error with which the query failed. Pass its hash to wait for the next change.
+     *
+     * @since 0.7.0
+     */
+    readonly error?: { readonly json: string; readonly hash: string }
+  }
 
 /** A long poll: waits for a query result whose hash differs from `last`. */
 export type NextAnswer = (last: string) => Effect.Effect<PlainNews, never, Raft>
@@ -38,9 +46,10 @@ const parseUpdate = (text: string): PlainNews => {
   const { hash, outcomes: [outcome] = [] } = ClientMessages.readResponse(text) ?? {}
   if (outcome === undefined) return { _tag: "Absent" }
   if ("open" in outcome) return { _tag: "Same" }
-  return "ok" in outcome && hash !== undefined
+  if (!ClientMessages.isReply(outcome) || hash === undefined) return { _tag: "Absent" }
+  return "ok" in outcome
     ? { _tag: "Answer", json: JSON.stringify(outcome.ok ?? null), hash }
-    : { _tag: "Absent" }
+    : { _tag: "Absent", error: { json: JSON.stringify(outcome.refused ?? null), hash } }
 }
 
 /** Creates the long poll for a query. Fails if `fields` does not match the query's payload schema. */

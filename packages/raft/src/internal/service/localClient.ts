@@ -14,7 +14,8 @@ import type { Codecs } from "./codec/codecs.ts"
 import { isObject } from "./codec/schema/shape.ts"
 import { callable } from "./commandVersions.ts"
 import { copyOf } from "./determinism/resultCopy.ts"
-import { clients, type Described } from "./registry.ts"
+import * as QueryErrors from "./queryErrors.ts"
+import { clients, type Described, type Operation } from "./registry.ts"
 import { isWithoutEffect, replyOf } from "./stateMachine.ts"
 import type { Change } from "./watch/changeStream.ts"
 
@@ -53,12 +54,21 @@ export const make = <Options>(
     const send = commandOf(node.propose, callOf(tag), encode, error !== undefined)
     client[tag] = withChangeWarning(`${described.id}.${tag}`, schema, send)
   }
-  for (const tag of Object.keys(queries)) {
-    const call = callOf(tag)
+  for (const [tag, query] of Object.entries(queries)) {
+    const [call, complete] = [callOf(tag), queryCompletion(query)]
     client[tag] = (payload = {}, options) =>
-      CallSpans.during(call, () => Effect.mapEager(node.read({ tag: prefix + tag, payload }, options), copyOf))
+      CallSpans.during(call, () => Effect.flatMapEager(node.read({ tag: prefix + tag, payload }, options), complete))
   }
   return client
+}
+
+/** Returns a function that converts a query handler's return value to the outcome of a call or watch. */
+export const queryCompletion = (
+  query: Operation | undefined
+): (returned: unknown) => Effect.Effect<unknown, unknown> => {
+  if (query?.error === undefined) return (reply) => Effect.succeed(copyOf(reply))
+  const toResult = QueryErrors.toResult(query)
+  return (returned) => Effect.fromResult(toResult(copyOf(returned)))
 }
 
 const resultOf = (exit: Parameters<Resume>[0], hasErrors: boolean): Effect.Effect<unknown, unknown> => {

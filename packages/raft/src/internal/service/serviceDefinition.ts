@@ -53,10 +53,18 @@ export interface Command<
  * @category models
  * @since 0.1.0
  */
-export interface Query<out Payload extends Codec = Codec, out Success extends Codec = Codec>
-  extends Operation<Payload, Success>
-{
+export interface Query<
+  out Payload extends Codec = Codec,
+  out Success extends Codec = Codec,
+  out Error extends Codec = Codec
+> extends Operation<Payload, Success> {
   readonly _tag: "Query"
+  /**
+   * The schema of the query's declared errors. The handler fails by returning `Result.fail(error)`.
+   *
+   * @since 0.7.0
+   */
+  readonly error?: Error
 }
 
 /** The schema of a payload given either as a schema or as struct fields. */
@@ -114,9 +122,17 @@ export function command({ payload, success = Schema.Void, ...rest }: {
  * Defines a query from the schemas of its reply (`success`) and its optional payload. The payload is a schema or the
  * fields of a struct.
  *
+ * With an `error` schema, the handler may return a `Result` instead of the reply. If that is a failure, the call or
+ * watch fails with its error. Without `error`, a returned `Result` is an ordinary reply.
+ *
  * @category constructors
  * @since 0.1.0
  */
+export function query<S extends Codec, E extends Codec, const P extends Codec | Fields = {}>(options: {
+  readonly payload?: P
+  readonly success: S
+  readonly error: E
+}): { readonly _tag: "Query"; readonly payload: PayloadSchema<P>; readonly success: S; readonly error: E }
 export function query<S extends Codec, const F extends Schema.Struct.Fields = {}>(options: {
   readonly payload?: F
   readonly success: S
@@ -125,11 +141,17 @@ export function query<S extends Codec, P extends Codec>(options: {
   readonly payload: P
   readonly success: S
 }): { readonly _tag: "Query"; readonly payload: P; readonly success: S }
-export function query({ payload = {}, success }: {
+export function query({ error, payload = {}, success }: {
   readonly payload?: Codec | Schema.Struct.Fields
   readonly success: Codec
+  readonly error?: Codec
 }): Omit<Query, "payload"> & { readonly payload: Schema.Top } {
-  return { _tag: "Query", payload: Schema.isSchema(payload) ? payload : Schema.Struct(payload), success }
+  return {
+    _tag: "Query",
+    payload: Schema.isSchema(payload) ? payload : Schema.Struct(payload),
+    success,
+    ...(error !== undefined && { error })
+  }
 }
 
 /**
@@ -148,15 +170,35 @@ export type PayloadOf<O extends Command | Query> = O["payload"]["Type"]
 export type ReplyOf<O extends Command | Query> = O["success"]["Type"]
 type ErrorOf<O extends Command> = O extends { readonly error: infer E extends Codec } ? E["Type"] : never
 
+/**
+ * The errors of a call or watch of the query `Q`: a `RequestError`, or an error that the query declares.
+ *
+ * @category models
+ * @since 0.7.0
+ */
+export type QueryError<Q> =
+  | RequestError
+  | (Q extends { readonly error: infer E extends Codec } ? E["Type"] : RequestError)
+
+/**
+ * What the handler of a query may return.
+ *
+ * Here and in `QueryError`, the last branch repeats the union's first member instead of `never`. For a generic
+ * definition, TypeScript then treats the whole type as that member, which generic code written for 0.6.0 relies on.
+ */
+type QueryReturn<Q, Reply> =
+  | Reply
+  | (Q extends { readonly error: infer E extends Codec } ? Result.Result<Reply, E["Type"]> : Reply)
+
 export type { RequestError }
 
 /** Consistency options for a query; see `Raft.ReadOptions`. */
 export type QueryOptions<Time extends Duration.Input = number> = Raft.ReadOptions<Time>
 
 /** Method syntax makes the parameters bivariant. A mock that types `maxAge` as `number` therefore still compiles. */
-interface QueryMethods<Payload, Reply> {
-  optionalPayload(payload?: Payload, options?: QueryOptions<Duration.Input>): Effect.Effect<Reply, RequestError>
-  requiredPayload(payload: Payload, options?: QueryOptions<Duration.Input>): Effect.Effect<Reply, RequestError>
+interface QueryMethods<Payload, Reply, Error> {
+  optionalPayload(payload?: Payload, options?: QueryOptions<Duration.Input>): Effect.Effect<Reply, Error>
+  requiredPayload(payload: Payload, options?: QueryOptions<Duration.Input>): Effect.Effect<Reply, Error>
 }
 
 /**
@@ -176,9 +218,16 @@ export type Client<D extends Definition> =
       ) => Effect.Effect<ReplyOf<D["commands"][T]>, RequestError | ErrorOf<D["commands"][T]>>
   }
   & {
-    readonly [T in keyof D["queries"]]: {} extends PayloadOf<D["queries"][T]>
-      ? QueryMethods<PayloadOf<D["queries"][T]>, ReplyOf<D["queries"][T]>>["optionalPayload"]
-      : QueryMethods<PayloadOf<D["queries"][T]>, ReplyOf<D["queries"][T]>>["requiredPayload"]
+    readonly [T in keyof D["queries"]]: {} extends PayloadOf<D["queries"][T]> ? QueryMethods<
+        PayloadOf<D["queries"][T]>,
+        ReplyOf<D["queries"][T]>,
+        QueryError<D["queries"][T]>
+      >["optionalPayload"]
+      : QueryMethods<
+        PayloadOf<D["queries"][T]>,
+        ReplyOf<D["queries"][T]>,
+        QueryError<D["queries"][T]>
+      >["requiredPayload"]
   }
 
 /**
@@ -238,7 +287,8 @@ type CommandFunction<D extends Definition, T extends keyof D["commands"], AnyRes
  * The fourth argument is the cluster time. A command receives the time recorded with it, which is the same on all
  * nodes. For queries the time also advances between commands, and is monotonic on each node. After a restart, a node
  * estimates the time as the latest timestamp in its log plus the time since the restart. The next command corrects the
- * estimate. A command with an `error` schema may return `Result.fail(error)` instead of a new state.
+ * estimate. A command with an `error` schema may return `Result.fail(error)` instead of a new state. A query with
+ * an `error` schema may return a `Result` instead of its reply.
  *
  * `toLayer` accepts `Functions<D, true>`, whose commands may also return a successful `Result`, as `Result.gen` does.
  *
@@ -253,7 +303,7 @@ export type Functions<D extends Definition, AnyResult extends boolean = false> =
       payload: PayloadOf<D["queries"][T]>,
       applied: Index,
       now: ClusterTime
-    ) => ReplyOf<D["queries"][T]>
+    ) => QueryReturn<D["queries"][T], ReplyOf<D["queries"][T]>>
   }
 
 /**

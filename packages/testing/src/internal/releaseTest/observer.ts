@@ -5,6 +5,7 @@ import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Random from "effect/Random"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { Node } from "./machineNode.ts"
 import { fieldsOf, PayloadVariants } from "./payloadVariants.ts"
@@ -25,6 +26,14 @@ const readerOf = (schema: Codec): (value: unknown) => ReadonlyArray<Leaf> => {
   return (value) => Option.match(encode(value), { onNone: () => [], onSome: (json) => leavesOf(json, fields) })
 }
 
+/** Like `readerOf`, for the return value of a query. With declared errors, that may be a `Result`. */
+const queryReaderOf = (success: Codec, error: Codec | undefined): Query["read"] => {
+  const onSuccess = readerOf(success)
+  if (error === undefined) return onSuccess
+  const onFailure = readerOf(error)
+  return (value) => Result.isResult(value) ? Result.match(value, { onFailure, onSuccess }) : onSuccess(value)
+}
+
 interface Query {
   readonly name: string
   readonly samples: ReadonlyArray<unknown>
@@ -35,20 +44,23 @@ interface Query {
 
 /** Prepares the queries of a version. Omits those whose schema generates no payloads. */
 const queriesOf = ({ queries = {} }: Description, random: Random.Random): Effect.Effect<ReadonlyArray<Query>> => {
-  const prepare = Effect.fnUntraced(function*(name: string, payload: Codec, success: Codec) {
+  const prepare = Effect.fnUntraced(function*(name: string, payload: Codec, success: Codec, error?: Codec) {
     const codec = Schema.toCodecJson(payload)
     const seed = Math.floor(random.nextDoubleUnsafe() * 2 ** 30)
     const values = yield* Arbitrary.sampleEffect(Arbitrary.schema(payload), { count: 5, seed })
     const samples = values.flatMap((value) => Option.toArray(Schema.encodeUnknownOption(codec)(value)))
     const variants = new PayloadVariants(payload, random)
-    return [{ name, samples, variants, decode: Schema.decodeUnknownOption(codec), read: readerOf(success) }]
+    return [{ name, samples, variants, decode: Schema.decodeUnknownOption(codec), read: queryReaderOf(success, error) }]
   })
   return Effect.map(
-    Effect.forEach(Object.entries(queries), ([name, { payload, success }]) =>
-      prepare(name, payload, success).pipe(
-        Effect.catchDefect(() => Effect.succeed([])),
-        Effect.orElseSucceed(() => [])
-      )),
+    Effect.forEach(
+      Object.entries(queries),
+      ([name, { error, payload, success }]) =>
+        prepare(name, payload, success, error).pipe(
+          Effect.catchDefect(() => Effect.succeed([])),
+          Effect.orElseSucceed(() => [])
+        )
+    ),
     (lists) => lists.flat()
   )
 }

@@ -6,6 +6,9 @@ import { Busy, Fatal, NotLeader, Unknown } from "../../../RaftError.ts"
 /** The errors of a command or query. The type of error indicates whether the command may have happened. */
 export type RequestError = NotLeader | Busy | Unknown | Fatal
 
+export const isRequestError = (error: unknown): error is RequestError =>
+  error instanceof NotLeader || error instanceof Busy || error instanceof Unknown || error instanceof Fatal
+
 export class RequestErrors {
   /** The number of failures per error tag. */
   readonly counts: Record<RequestError["_tag"], number> = { Busy: 0, NotLeader: 0, Unknown: 0, Fatal: 0 }
@@ -14,8 +17,6 @@ export class RequestErrors {
   record(exit: Exit.Exit<unknown, unknown>): void {
     if (Exit.isSuccess(exit)) return
     const error = Result.getOrUndefined(Exit.findError(exit))
-    if (error instanceof NotLeader || error instanceof Busy || error instanceof Unknown || error instanceof Fatal) {
-      this.counts[error._tag]++
-    }
+    if (isRequestError(error)) this.counts[error._tag]++
   }
 }

@@ -18,7 +18,7 @@ import * as Latch from "effect/Latch"
 import { NotLeader, Unknown } from "../../../RaftError.ts"
 import { type CommandOutcome, join } from "../../commands/outcome.ts"
 import * as SessionKey from "../../commands/sessions/sessionKey.ts"
-import { type Call, type Outcome, type RunCommands, speaks } from "../protocol/clientMessages.ts"
+import { type Call, isReply, type Outcome, type RunCommands, speaks } from "../protocol/clientMessages.ts"
 import { type Failover, type Failure, isFailure, type MemberResponse } from "./failover.ts"
 import * as PendingCalls from "./pendingCalls.ts"
 import { resultOfCommand } from "./replyDecoder.ts"
@@ -54,8 +54,6 @@ const hasSequenceNumber = ({ outcome }: PendingCalls.Caller): boolean => outcome
 const mustKeep = (caller: PendingCalls.Caller): boolean => hasSequenceNumber(caller) || PendingCalls.isWaiting(caller)
 
 const isNew = (caller: PendingCalls.Caller): boolean => !hasSequenceNumber(caller) && PendingCalls.isWaiting(caller)
-
-const isReply = (outcome: Outcome): boolean => "ok" in outcome || "refused" in outcome
 
 /**
  * Decides from a member's response whether a command happened. Returns `ifRejected` if the member rejected the command

@@ -10,7 +10,7 @@ import type { Operation } from "../protocol/payloadCodecs.ts"
 export const decoder = ({ error, success }: Operation) => (outcome: Outcome): Outcome => {
   if ("ok" in outcome) return { ok: success.decode(outcome.ok) }
   if (!("refused" in outcome)) return outcome
-  if (error === undefined) throw new TypeError("it declares no errors")
+  if (error === undefined) throw new TypeError("the handler returned an error, but this version declares no errors")
   return { refused: error.decode(outcome.refused) }
 }
 
@@ -29,7 +29,7 @@ export const readWith = (decode: (outcome: Outcome) => Outcome, outcome: Outcome
 export const busyFor = (reason: string, retryAfter = 1000): Busy =>
   new Busy({ kind: "Unsupported", retryAfter, reason })
 
-/** Returns the reply, or fails with the command's declared error. */
+/** Returns the reply, or fails with the declared error. */
 export const resultOf = (outcome: Outcome): Effect.Effect<unknown, unknown> => {
   if ("ok" in outcome) return Effect.succeed(outcome.ok)
   if ("refused" in outcome) return Effect.fail(outcome.refused)

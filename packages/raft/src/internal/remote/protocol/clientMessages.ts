@@ -151,7 +151,7 @@ export type CallPart = typeof CallPart.Type
 /** The outcome of a command or query. */
 export type Outcome =
   | { readonly ok: unknown }
-  /** The command's declared error. */
+  /** A declared error. */
   | { readonly refused: unknown }
   /** The handler threw, or the request is invalid. */
   | { readonly died: string }
@@ -166,6 +166,11 @@ export type Outcome =
   | { readonly busy: number; readonly reason: string; readonly isWithdrawn?: true }
   /** This member does not support the command or query, or a field of its payload. Another member may. */
   | { readonly absent: string; readonly isWithdrawn?: true }
+
+/** An outcome that a handler returned: its reply or its declared error. */
+export type Reply = Extract<Outcome, { readonly ok: unknown } | { readonly refused: unknown }>
+
+export const isReply = (outcome: Outcome): outcome is Reply => "ok" in outcome || "refused" in outcome
 
 /** Converts `died` to `absent` if it is an older member's report of an unknown command or query. */
 export const normalize = (outcome: Outcome): Outcome =>

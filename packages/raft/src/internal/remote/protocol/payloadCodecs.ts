@@ -1,12 +1,15 @@
 /** JSON codecs for the payloads, replies and errors of a service, as exchanged with remote clients. */
+import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
 import * as LosslessCodec from "../../service/codec/losslessCodec.ts"
 import * as NumericKeys from "../../service/codec/numericKeys.ts"
 import * as PayloadEncoder from "../../service/codec/payloadEncoder.ts"
 import * as StrictDecoder from "../../service/codec/strictDecoder.ts"
 import type { Codec } from "../../service/codec/uncheckedCodec.ts"
-import { callable } from "../../service/commandVersions.ts"
+import { type Callable, callable } from "../../service/commandVersions.ts"
+import * as QueryErrors from "../../service/queryErrors.ts"
 import type { Described } from "../../service/registry.ts"
+import type { Reply } from "./clientMessages.ts"
 
 /** The codecs of one command or query. Each function throws if the value does not match the schema. */
 export interface Operation {
@@ -19,6 +22,11 @@ export interface Operation {
   readonly upgrade?: ((json: unknown) => unknown) | undefined
   readonly success: Codec
   readonly error: Codec | undefined
+}
+
+export interface QueryOperation extends Operation {
+  /** Encodes the return value of the query's handler. */
+  readonly encodeReply: (returned: unknown) => Reply
 }
 
 const strictResults = new WeakSet<object>()
@@ -41,16 +49,25 @@ const resultCodecOf = (success: Schema.Codec<unknown, unknown>): Codec => {
 
 /** Returns the commands and queries of a service, by tag. */
 export const of = ({ commands, prefix = "", queries }: Described) => {
-  const all = (operations: Described["commands"]): ReadonlyMap<string, Operation> =>
-    new Map(
-      callable(operations).map(({ name, operation: { error, payload, success, upgrade }, tag }) => [tag, {
-        name: prefix + name,
-        payload: PayloadEncoder.make(payload),
-        prune: PayloadEncoder.prunerOf(payload),
-        upgrade,
-        success: resultCodecOf(success),
-        error: error === undefined ? undefined : LosslessCodec.make(error)
-      }])
-    )
-  return { commands: all(commands), queries: all(queries) }
+  const operationOf = ({ name, operation: { error, payload, success, upgrade } }: Callable): Operation => ({
+    name: prefix + name,
+    payload: PayloadEncoder.make(payload),
+    prune: PayloadEncoder.prunerOf(payload),
+    upgrade,
+    success: resultCodecOf(success),
+    error: error === undefined ? undefined : LosslessCodec.make(error)
+  })
+  const queryOf = (query: Callable): QueryOperation => {
+    const [operation, toResult] = [operationOf(query), QueryErrors.toResult(query.operation)]
+    const encodeReply = (returned: unknown): Reply => {
+      const result = toResult(returned)
+      return Result.isSuccess(result)
+        ? { ok: operation.success.encode(result.success) }
+        : { refused: operation.error?.encode(result.failure) }
+    }
+    return { ...operation, encodeReply }
+  }
+  const byTag = <A>(operations: Described["commands"], make: (each: Callable) => A): ReadonlyMap<string, A> =>
+    new Map(callable(operations).map((each) => [each.tag, make(each)]))
+  return { commands: byTag(commands, operationOf), queries: byTag(queries, queryOf) }
 }

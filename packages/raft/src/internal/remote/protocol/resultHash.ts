@@ -1,7 +1,8 @@
 /** The hash by which a client and a member compare the JSON results of a watched query. */
+import type { Reply } from "./clientMessages.ts"
 
 /** A non-cryptographic hash. Collisions between different results are very unlikely. */
-export const hashOf = (result: unknown): string => {
+const hashOf = (result: unknown): string => {
   const text = JSON.stringify(result) ?? ""
   let [low, high] = [0x811c9dc5, 0x1000193]
   for (let index = 0; index < text.length; index++) {
@@ -11,3 +12,6 @@ export const hashOf = (result: unknown): string => {
   }
   return `${text.length.toString(36)}-${(low >>> 0).toString(36)}-${(high >>> 0).toString(36)}`
 }
+
+/** The prefix distinguishes a declared error from a result with the same JSON. */
+export const hashOfReply = (reply: Reply): string => "ok" in reply ? hashOf(reply.ok) : `!${hashOf(reply.refused)}`

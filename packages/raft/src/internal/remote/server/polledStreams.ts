@@ -4,8 +4,8 @@ import { messageOf } from "../../primitives/defects.ts"
 import type { QueryRequest } from "../../service/localQueries.ts"
 import * as ChangeStream from "../../service/watch/changeStream.ts"
 import type { PolledQuery, VersionedResult } from "../../service/watch/watchScheduler.ts"
-import type { AwaitChanges, RunQueries, Update } from "../protocol/clientMessages.ts"
-import { hashOf } from "../protocol/resultHash.ts"
+import type { AwaitChanges, Reply, RunQueries, Update } from "../protocol/clientMessages.ts"
+import { hashOfReply } from "../protocol/resultHash.ts"
 import { queryOf, type ServedService } from "./queryHandler.ts"
 import type { SentResults } from "./sentResults.ts"
 
@@ -49,12 +49,12 @@ export class Watch implements PolledStream, PolledQuery {
 
   onResult(result: VersionedResult): void {
     const { asOf, revision } = result
-    const { hash, ok } = encodeOnce(result, this.#encode)
+    const { hash, reply } = encodeOnce(result, this.#encode)
     this.#firstRevision ??= revision
     this.shared = hash === this.#client.unlike ? result : undefined
     if (this.shared !== undefined || this.#isSameState(result)) return
     this.#options.sent.add(this.request, revision, hash)
-    this.update = { outcomes: [{ ok }], hash, ...(asOf !== undefined && { asOf }) }
+    this.update = { outcomes: [reply], hash, ...(asOf !== undefined && { asOf }) }
   }
 
   onDefect(defect: unknown): void {
@@ -122,13 +122,13 @@ const encodeChange = (service: ServedService, change: ChangeStream.Change): Chan
   }
 }
 
-/** A query result as JSON. */
+/** A query result or declared error as JSON. */
 interface Encoded {
-  readonly ok: unknown
+  readonly reply: Reply
   readonly hash: string
 }
 
-type Encode = (result: unknown) => unknown
+type Encode = (result: unknown) => Reply
 
 /** Cached encodings of each query's results, because many clients may watch the same query. */
 const encoded = new WeakMap<Encode, WeakMap<object, Encoded>>()
@@ -144,4 +144,4 @@ const encodeOnce = ({ value: result }: VersionedResult, encode: Encode): Encoded
   return found
 }
 
-const withHash = (ok: unknown): Encoded => ({ ok, hash: hashOf(ok) })
+const withHash = (reply: Reply): Encoded => ({ reply, hash: hashOfReply(reply) })

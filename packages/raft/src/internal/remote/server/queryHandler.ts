@@ -42,7 +42,7 @@ export const rejectionOf = (cause: Cause.Cause<unknown>): Pick<Response, "not" |
 /** A query for the state machine, and the encoder for its result. */
 interface Query {
   readonly query: { readonly tag: string; readonly payload: unknown }
-  readonly encode: (handle: unknown) => unknown
+  readonly encode: Operations.QueryOperation["encodeReply"]
 }
 
 /** This member does not have a command or query. Another member may run a version that does. */
@@ -54,7 +54,7 @@ export const queryOf = (services: Options["services"], [service, tag, payload]: 
   if (operation === undefined) throw new Absent(`this member has no query ${service}.${tag}`)
   return {
     query: { tag: operation.name, payload: operation.payload.decode(payload) },
-    encode: operation.success.encode
+    encode: operation.encodeReply
   }
 }
 
@@ -137,7 +137,7 @@ class QueryBatch {
 
 const outcomeOf = (encode: Query["encode"], value: unknown): Outcome => {
   try {
-    return { ok: encode(value) }
+    return encode(value)
   } catch (error) {
     return { died: messageOf(error) }
   }

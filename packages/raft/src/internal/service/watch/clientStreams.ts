@@ -12,11 +12,11 @@ import type { Watched } from "./watchStream.ts"
 
 /** The streams of a local or remote client. */
 export interface ClientStreams {
-  readonly watch: (watched: Watched) => Stream.Stream<unknown, RequestError>
+  readonly watch: (watched: Watched) => Stream.Stream<unknown, unknown>
   readonly changes: (after: Cursor | undefined) => Stream.Stream<Change, RequestError>
 }
 
-type Queries = Readonly<Record<string, (payload: unknown, options: unknown) => Effect.Effect<unknown, RequestError>>>
+type Queries = Readonly<Record<string, (payload: unknown, options: unknown) => Effect.Effect<unknown, unknown>>>
 
 const streamsOf = Attachment.make<ClientStreams>("ClientStreams")
 
@@ -28,20 +28,20 @@ export const attach = streamsOf.attach
 
 /**
  * Watches a query. The stream copies the payload when it starts, so the caller can then reuse the object. For a mock
- * client, the stream emits one result and stays open. `schema` describes the results.
+ * client, the stream emits one result and stays open.
  */
 export const watch = (
   client: object,
   watched: Watched,
-  schema?: Operation["success"]
-): Stream.Stream<unknown, RequestError> =>
+  operation?: Operation
+): Stream.Stream<unknown, unknown> =>
   Stream.unwrap(Effect.map(WatchObserver.Current, (observer) => {
     const { options, tag } = watched
     const payload = copyOf(watched.payload)
     const query = (client as Queries)[tag]
     const results = streamsOf.find(client)?.watch({ options, payload, tag }) ??
       Stream.concat(query === undefined ? Stream.empty : Stream.fromEffect(query(payload, options)), Stream.never)
-    return observer?.observe(results, schema) ?? results
+    return observer?.observe(results, operation) ?? results
   }))
 
 /** Streams the changes of a service. A mock client has none. */

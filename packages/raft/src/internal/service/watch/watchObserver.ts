@@ -13,6 +13,7 @@ import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { isRequestError } from "../../driver/requests/requestErrors.ts"
 import type { Operation } from "../registry.ts"
 
 /** The results that mean "no item". */
@@ -23,7 +24,7 @@ interface Watch {
   readonly current: Effect.Effect<Option.Option<unknown>, unknown>
   /** Open while the watch must restart. */
   readonly restart: Latch.Latch
-  /** Whether the query can return an empty result. Otherwise it probably supplies a setting rather than items. */
+  /** Whether the query can return an empty result or an error. Otherwise it probably supplies a setting. */
   readonly suppliesItems: boolean
   /** Whether the operators have requested the result after `last`. */
   isPulled: boolean
@@ -106,22 +107,23 @@ export class WatchObserver {
 
   /**
    * Finds the watch that last emitted `element`, re-runs its query, and returns whether the result has changed. Returns
-   * false if there is no such watch or the query fails.
+   * false if there is no such watch or the request fails. A declared error is a changed result.
    */
   isOutdated(element: unknown): Effect.Effect<boolean> {
     return Effect.suspend(() => {
       const source = [...this.watches].find(({ last }) => Equal.equals(last, element))
       return source === undefined ? Effect.succeed(false) : source.current.pipe(
         Effect.map(Option.exists((result) => !Equal.equals(result, element))),
-        Effect.orElseSucceed(() => false),
+        Effect.catch((error) => Effect.succeed(!isRequestError(error))),
         Effect.tap((isOutdated) => Effect.sync(() => isOutdated && this.awaited.add(source)))
       )
     })
   }
 
   /** Registers a watch while it runs. The watch remains pull-based, so it buffers no results. */
-  observe<E>(results: Stream.Stream<unknown, E>, schema?: Operation["success"]): Stream.Stream<unknown, E> {
-    const suppliesItems = schema !== undefined && emptyResults.some((empty) => Schema.is(schema)(empty))
+  observe<E>(results: Stream.Stream<unknown, E>, query?: Operation): Stream.Stream<unknown, E> {
+    const suppliesItems = query !== undefined &&
+      (query.error !== undefined || emptyResults.some((empty) => Schema.is(query.success)(empty)))
     this.hasWatchedItems ||= suppliesItems
     return Stream.suspend(() => {
       const [current, restart] = [Stream.runHead(results), Latch.makeUnsafe()]

@@ -113,7 +113,7 @@ describe("the streams of a remote client", () => {
         yield* TestClock.adjust(4999)
         assert.isUndefined(watching.pollUnsafe())
         yield* TestClock.adjust(1)
-        assert.strictEqual((yield* Fiber.join(watching))._tag, expected)
+        assert.propertyVal(yield* Fiber.join(watching), "_tag", expected)
       }
     }))
 
@@ -141,7 +141,7 @@ describe("the streams of a remote client", () => {
       assert.deepStrictEqual(yield* settle(first), Option.some(7))
       lacking.add("n2")
       requests = polls = 0
-      assert.include((yield* settle(Effect.flip(first))).message, "this member has no query")
+      assert.include(String(yield* settle(Effect.flip(first))), "this member has no query")
       assert.isBelow(polls, 20)
       // After each failed poll, the client also tries a query on both members.
       assert.isBelow(requests, 50)
