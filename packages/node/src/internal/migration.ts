@@ -5,6 +5,7 @@ import type { RequestError } from "effect-raft/Replicated"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
 import * as WaitLog from "./waitLog.ts"
 
 const lock = "effect-raft/migrate"
@@ -30,6 +31,31 @@ const fenced = <E, R>(migrate: Effect.Effect<unknown, E, R>, stopNode: Effect.Ef
 const predatesLocks = (error: RequestError | Locks.Lost): boolean =>
   error._tag === "Busy" && error.kind === "ServicePending" && error.message.includes("does not advertise the service")
 
+/** The result of Kysely's migrator, which returns its error. It has no `results` if it fails before any migration. */
+const isKyselyResult = Schema.is(Schema.Struct({
+  error: Schema.Unknown,
+  results: Schema.optional(Schema.Array(Schema.Struct({ migrationName: Schema.String, status: Schema.String })))
+}))
+
+/** A returned error becomes a defect, because the migrator's type does not declare it. */
+const checkResult = (result: unknown): Effect.Effect<void> => {
+  if (!isKyselyResult(result)) return Effect.void
+  const { error, results } = result
+  const name = results?.find(({ status }) => status === "Error")?.migrationName
+  if (name === undefined && !(error instanceof Error)) return Effect.void
+  const reason = error instanceof Error ? error.message : String(error)
+  // An older release must start on a newer schema: after a rollback, or if it restarts during a rolling deploy.
+  const missing = /^corrupted migrations: previously executed migration (.+) is missing$/.exec(reason)?.[1]
+  if (missing !== undefined) {
+    return Effect.logWarning(
+      `Kysely ran no migrations, because this release lacks the applied migration ${missing}. ` +
+        "That is expected after a rollback. Otherwise, restore its file"
+    )
+  }
+  const subject = name === undefined ? "the migrator" : `the migration ${name}`
+  return Effect.die(new Error(`${subject} failed: ${reason}`, { cause: error }))
+}
+
 export const run = Effect.fnUntraced(function*<E, R>(
   node: Context.Context<Locks.Locks | Raft.Raft>,
   migrate: Effect.Effect<unknown, E, R>,
@@ -37,7 +63,7 @@ export const run = Effect.fnUntraced(function*<E, R>(
 ) {
   const { id, members } = yield* Context.get(node, Raft.Raft).status
   if (members.some((member) => member.id === id && member.isWitness === true)) return
-  const migrator = Effect.provideContext(migrate, yield* Effect.context<R>())
+  const migrator = Effect.provideContext(Effect.flatMap(migrate, checkResult), yield* Effect.context<R>())
   let hasStarted = false
   let failure = ""
   const attempt = Locks.withLock(lock, () => {
