@@ -20,7 +20,7 @@ const taskPages: Readonly<Record<string, number>> = {
   stores: 1100,
   sql: 1275,
   "sql-jobs": 925,
-  orms: 525,
+  orms: 775,
   testing: 1200,
   bundlers: 900,
   "upgrading-services": 2000,

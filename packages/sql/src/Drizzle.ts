@@ -10,8 +10,11 @@
 import { SqliteClient, TypeId } from "@effect/sql-sqlite-node/SqliteClient"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { SqlClient } from "effect/sql"
+import { type Migrator, SqlClient, type SqlError } from "effect/sql"
 import * as Errors from "./internal/client/errors.ts"
+import { migrateSubfolders, type MigrationOptions } from "./internal/drizzle/migrator.ts"
+
+export type { MigrationOptions }
 
 type Extras = Omit<SqliteClient, keyof SqlClient.SqlClient>
 
@@ -38,3 +41,33 @@ export const layer: Layer.Layer<SqliteClient, never, SqlClient.SqlClient> = Laye
     return client as SqliteClient & SqlClient.SqlClient
   })
 )
+
+/**
+ * Applies the pending migrations of `drizzle-kit generate` 1.0, all in one transaction. It shares the table of applied
+ * migrations with the driver's own `migrate`. Unlike that function, it can run on several nodes concurrently, accepts
+ * `COMMIT`, `BEGIN` and temporary tables in a file, and names the file that fails.
+ *
+ * @category migrations
+ * @since 0.7.0
+ */
+export const migrate = (
+  options: MigrationOptions
+): Effect.Effect<void, Migrator.MigrationError | SqlError.SqlError, SqlClient.SqlClient> => migrateSubfolders(options)
+
+const exactNumber = (value: unknown): number => {
+  const number = Number(value)
+  if (Number.isSafeInteger(number) || !Number.isInteger(number)) return number
+  throw new RangeError("an integer() column has a value of 2^53 or more. Declare it as numeric({ mode: \"bigint\" })")
+}
+
+/**
+ * Makes an `integer()` column fail on a value of 2^53 or more, which the driver's own codecs round. Pass
+ * `codecs: Drizzle.withoutRounding(effectSQLiteNodeCodecs)` to `makeWithDefaults`.
+ *
+ * @category combinators
+ * @since 0.7.0
+ */
+export const withoutRounding = <Codecs extends { readonly integer?: object | undefined }>(codecs: Codecs): Codecs => ({
+  ...codecs,
+  integer: { ...codecs.integer, normalize: exactNumber, normalizeInJson: exactNumber }
+})

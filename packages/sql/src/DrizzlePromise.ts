@@ -6,7 +6,7 @@
  */
 import type { BatchItem, BatchResponse } from "drizzle-orm/batch"
 import { DefaultLogger, NoopLogger } from "drizzle-orm/logger"
-import { type MigrationConfig, readMigrationFiles } from "drizzle-orm/migrator"
+import type { MigrationConfig } from "drizzle-orm/migrator"
 import {
   createTableRelationsHelpers,
   extractTablesRelationalConfig,
@@ -15,9 +15,9 @@ import {
 import { BaseSQLiteDatabase, SQLiteAsyncDialect, type SQLiteTransaction } from "drizzle-orm/sqlite-core"
 import type { DrizzleConfig } from "drizzle-orm/utils"
 import * as Effect from "effect/Effect"
-import { Migrator, type SqlClient, type SqlError } from "effect/sql"
+import type { Migrator, SqlClient, SqlError } from "effect/sql"
 import { runInTransaction, services } from "./internal/client/promiseServices.ts"
-import { withPurpose } from "./internal/client/sqlClient.ts"
+import { migrateJournal } from "./internal/drizzle/migrator.ts"
 import { type RunResult, Session, transactions } from "./internal/drizzle/session.ts"
 
 export type { RunResult }
@@ -60,7 +60,8 @@ export type Transaction<Schema extends Record<string, unknown> = Record<string, 
  * Creates a Drizzle database for the current `SqlClient`, of a member or of a remote client.
  *
  * Like `withTransaction`, its `transaction(callback)` is serializable, and runs the callback again after a conflict.
- * Only queries on the callback's argument belong to the transaction.
+ * Only queries on the callback's argument belong to the transaction. Other writes in the callback commit on their own,
+ * and a retry that would repeat them gets an error.
  *
  * @category constructors
  * @since 0.6.0
@@ -88,27 +89,15 @@ export const make = <Schema extends Record<string, unknown> = Record<string, nev
 
 /**
  * Applies the pending migrations of `drizzle-kit generate`, all in one transaction. Nodes may run it at the same time:
- * each migration is applied once. It keeps Drizzle's own table of applied migrations.
+ * each migration is applied once. It keeps Drizzle's own table of applied migrations. Unlike Drizzle's migrator, it
+ * also applies a migration from a merged branch that is older than the last applied one.
  *
  * @category migrations
  * @since 0.6.0
  */
 export const migrate = (
   config: MigrationConfig
-): Effect.Effect<void, Migrator.MigrationError | SqlError.SqlError, SqlClient.SqlClient> =>
-  // Drizzle reads the applied migrations before it begins its own transaction, so enclose both.
-  withPurpose(
-    "ordinary",
-    Effect.flatMap(Effect.context<SqlClient.SqlClient>(), (context) => {
-      const dialect = new SQLiteAsyncDialect()
-      const session = new Session(context, { dialect, logger: new NoopLogger(), schema: undefined })
-      const message = `the migrations in ${config.migrationsFolder} failed, and none was applied`
-      return Effect.tryPromise({
-        try: async () => dialect.migrate(readMigrationFiles(config), session, config),
-        catch: (cause) => new Migrator.MigrationError({ kind: "Failed", message, cause })
-      })
-    })
-  )
+): Effect.Effect<void, Migrator.MigrationError | SqlError.SqlError, SqlClient.SqlClient> => migrateJournal(config)
 
 /**
  * Runs an effect in a Drizzle transaction, so that its SQL commits or rolls back with the transaction. The promise

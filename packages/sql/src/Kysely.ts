@@ -12,6 +12,7 @@ import * as Client from "./internal/client/sqlClient.ts"
 import * as Dialects from "./internal/kysely/dialect.ts"
 import * as Driver from "./internal/kysely/driver.ts"
 import { withLazyInsertIds } from "./internal/kysely/lazyInsertId.ts"
+import * as OutsideWrites from "./internal/transactions/outsideWrites.ts"
 
 /**
  * Options for `make`, including Kysely's `plugins` and `log`.
@@ -63,7 +64,7 @@ const withRetries = <DB>(
   const overrides: Pick<TransactionBuilder<DB>, "execute" | "setAccessMode" | "setIsolationLevel"> = {
     execute: (callback) =>
       Effect.runPromiseWith(context)(
-        Driver.withKyselyAdvice(Client.withPurpose(purpose, inTransaction(callback, options)))
+        Driver.withKyselyAdvice(Client.withPurpose(purpose, inTransaction(OutsideWrites.track(callback), options)))
       ),
     setAccessMode: (mode) => withRetries(setAccessMode.call(builder, mode), context, options, mode === "read only"),
     setIsolationLevel: (level) => withRetries(setIsolationLevel.call(builder, level), context, options, isReadOnly)

@@ -3,12 +3,14 @@ import * as SqlDrizzle from "@effect-raft/sql/Drizzle"
 import { describe, expect, it } from "@effect/vitest"
 import { defineRelations, eq } from "drizzle-orm-rc"
 import { makeWithDefaults } from "drizzle-orm-rc/effect-sqlite-node"
+import { effectSQLiteNodeCodecs } from "drizzle-orm-rc/effect-sqlite-node/codecs"
 import { migrate } from "drizzle-orm-rc/effect-sqlite-node/migrator"
-import { blob, integer, sqliteTable, text } from "drizzle-orm-rc/sqlite-core"
+import { blob, integer, numeric, sqliteTable, text } from "drizzle-orm-rc/sqlite-core"
 import { Effect, Exit } from "effect"
 import { SqlClient } from "effect/sql"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { inspect } from "node:util"
 import { backends } from "./backends.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
@@ -45,7 +47,9 @@ const migrations = [
     "ALTER TABLE `__new_users` RENAME TO `users`;",
     "PRAGMA foreign_keys=ON;"
   ],
-  ["UPDATE users SET balance = balance + 10;"]
+  ["UPDATE users SET balance = balance + 10;"],
+  ["COMMIT;", "CREATE TEMP TABLE one AS SELECT 1 AS n;", "BEGIN;", "UPDATE users SET balance = balance + n FROM one;"],
+  ["DROP TABLE typo;"]
 ]
 
 /** Writes the first `count` migrations into a temporary folder. */
@@ -87,6 +91,38 @@ describe.each(backends)("Drizzle on %s", (_, backend) => {
       const config = yield* folderWith(4)
       yield* Effect.replicateEffect(db.transaction(() => migrate(db, config)), 3, { concurrency: "unbounded" })
       expect(yield* db.select({ balance: users.balance }).from(users)).toEqual([{ balance: 10 }])
+    }))
+
+  it.live("shares the applied migrations with the driver's migrator, and names a file that fails", () =>
+    Effect.gen(function*() {
+      const { db, sql } = yield* setup
+      const upTo = (count: number) =>
+        Effect.provideService(Effect.flatMap(folderWith(count), SqlDrizzle.migrate), SqlClient.SqlClient, sql)
+      expect((yield* Effect.flip(upTo(6))).message).toMatch(/5_step.migration.sql failed.*typo/)
+      for (const reset of [Effect.void, sql`DROP TABLE posts; DROP TABLE users; DROP TABLE __drizzle_migrations`]) {
+        yield* reset
+        yield* Effect.replicateEffect(upTo(5), 3, { concurrency: "unbounded" })
+        yield* migrate(db, yield* folderWith(5))
+        expect(yield* sql`SELECT balance FROM users`).toEqual([{ balance: 11 }])
+      }
+    }))
+
+  it.live("returns a 64-bit integer exactly or fails", () =>
+    Effect.gen(function*() {
+      const { sql } = yield* setup
+      const db = yield* makeWithDefaults({ relations, codecs: SqlDrizzle.withoutRounding(effectSQLiteNodeCodecs) })
+        .pipe(
+          Effect.provide(SqlDrizzle.layer),
+          Effect.provideService(SqlClient.SqlClient, sql)
+        )
+      const [id, related] = [2n ** 62n, db.query.users.findMany({ with: { posts: true } })]
+      expect(yield* related).toMatchObject([{ id: 1, posts: [{ id: 1 }] }])
+      yield* sql`UPDATE posts SET id = ${id}`
+      expect(yield* db.insert(posts).values({ author: 1 })).toEqual({ changes: 1, lastInsertRowid: id + 1n })
+      expect(inspect(yield* Effect.exit(db.select().from(posts)), { depth: 9 })).toContain("2^53")
+      expect(inspect(yield* Effect.exit(related), { depth: 9 })).toContain("2^53")
+      const declared = sqliteTable("posts", { id: numeric({ mode: "bigint" }) })
+      expect(yield* db.select().from(declared)).toEqual([{ id }, { id: id + 1n }])
     }))
 
   it.live("retries concurrent transactions, nests them, and shares them with the SqlClient", () =>

@@ -51,6 +51,30 @@ describe.each(backends)("stable Drizzle on %s", (_, backend) => {
     expect([await byId.get({ id: 2 }), await byId.get({ id: 3 })]).toEqual([file, undefined])
   })
 
+  test("returns an exact 64-bit row ID alone, in a batch and in a transaction", async (db) => {
+    const id = 2n ** 62n
+    await db.run(`INSERT INTO users (id, name) VALUES (${id}, 'returning')`)
+    const results = [
+      await db.insert(users).values({ name: "b" }),
+      ...await db.batch([db.insert(users).values({ name: "c" })]),
+      await db.transaction((tx) => tx.insert(users).values({ name: "d" })),
+      await db.transaction(async (tx) => ({ ...await tx.insert(users).values({ name: "e" }) }))
+    ]
+    expect(results).toEqual([1n, 2n, 3n, 4n].map((step) => ({ changes: 1, lastInsertRowid: id + step })))
+  })
+
+  test("keeps 64-bit integers exact in relations, and text that resembles a relation as text", async (db) => {
+    const id = -(2n ** 62n) - 1n
+    const name = `[${id}, 1.0]`
+    await db.run(sql`INSERT INTO users (id, name) VALUES (${id}, ${name})`)
+    await db.run(sql`INSERT INTO posts (id, author_id) VALUES (${id}, ${id})`)
+    const config = { where: eq(users.name, name), with: { posts: { with: { author: true } } } } as const
+    const queries = [db.query.users.findFirst(config), db.query.users.findMany(config)]
+    const user = { id, name, posts: [{ id, author: { id, name } }] }
+    expect(await Promise.all(queries)).toMatchObject([user, [user]])
+    expect(await db.batch(queries)).toMatchObject([user, [user]])
+  })
+
   test("keeps joined columns of the same name apart, and loads relations", async (db) => {
     const joined = db.select().from(posts).leftJoin(files, eq(files.postId, posts.id)).orderBy(posts.id)
     expect(await joined).toMatchObject([{ posts: { id: 10 }, files: null }, { posts: { id: 11 }, files: { id: 1 } }])

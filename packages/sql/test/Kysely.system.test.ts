@@ -4,7 +4,8 @@ import * as SqlKysely from "@effect-raft/sql/Kysely"
 import { describe, expect, it, vi } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
 import { SqlClient } from "effect/sql"
-import { CamelCasePlugin, type Generated, Kysely, sql } from "kysely"
+import { CamelCasePlugin, type Generated, Kysely, ParseJSONResultsPlugin, sql } from "kysely"
+import { jsonArrayFrom, jsonBuildObject, jsonObjectFrom } from "kysely/helpers/sqlite"
 import { type Migration, Migrator } from "kysely/migration"
 import { join } from "node:path"
 import { backends } from "./backends.ts"
@@ -190,9 +191,28 @@ describe.each(backends)("Kysely on %s", (_, backend) => {
     )
   })
 
-  test("omits an insert ID that a number cannot represent", async (db) => {
+  test("returns an insert ID that a number cannot represent", async (db) => {
     const { insertId } = await sql`INSERT INTO accounts VALUES (${2n ** 60n + 1n}, 'a', 0)`.execute(db)
-    expect(insertId).toBeUndefined()
+    expect(insertId).toBe(2n ** 60n + 1n)
+    expect((await db.transaction().execute((trx) => open(trx, "b"))).insertId).toBe(2n ** 60n + 2n)
+  })
+
+  test("rejects an integer that a JSON helper would round, and returns it as text", async (db) => {
+    const id = 2n ** 60n + 1n
+    await sql`INSERT INTO accounts VALUES (${id}, ${`[${id}]`}, 0)`.execute(db)
+    const accounts = db.selectFrom("accounts")
+    const ids = accounts.select("id")
+    const nested = jsonArrayFrom(accounts.select(jsonObjectFrom(ids).as("inner")))
+    for (const helper of [jsonArrayFrom(ids), jsonObjectFrom(ids), jsonBuildObject({ id: sql`id` }), nested]) {
+      const query = accounts.select(sql`${helper}`.as("asJson")).withPlugin(new ParseJSONResultsPlugin())
+      await expect(query.execute()).rejects.toThrow(`integer ${id}`)
+      await expect(query.stream().next()).rejects.toThrow(`integer ${id}`)
+    }
+    const asText = jsonObjectFrom(accounts.select((eb) => eb.cast("id", "text").as("id")))
+    expect(await accounts.select(["ownerName", asText.as("json")]).execute())
+      .toEqual([{ ownerName: `[${id}]`, json: `{"id":"${id}"}` }])
+    const document = jsonObjectFrom(accounts.select("ownerName as text"))
+    expect(await accounts.select(document.as("json")).execute()).toEqual([{ json: `{"text":"[${id}]"}` }])
   })
 
   test("rolls back the open transactions of a dialect when its scope closes", async (db, client) => {

@@ -27,6 +27,17 @@ export const withLazy = <A extends object, Key extends keyof A>(
   return Object.defineProperty(target, key, { get, set, configurable: true, enumerable: true })
 }
 
+/** Like `withLazy`, but the target can be a source in turn. `source` must be lazy. */
+export const withDerived = <A extends object, Key extends keyof A>(
+  target: A,
+  key: Key,
+  get: () => A[Key],
+  source: object
+): A => {
+  finalizers.get(source)?.push(() => makePlain(target))
+  return withLazy(target, key, get)
+}
+
 export const hasLazy = (source: object): boolean => finalizers.has(source)
 
 export const makePlain = (source: object): void => {

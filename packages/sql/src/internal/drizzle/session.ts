@@ -12,13 +12,15 @@ import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql"
 import type { Services } from "../client/promiseServices.ts"
 import { withPurpose } from "../client/sqlClient.ts"
+import * as OutsideWrites from "../transactions/outsideWrites.ts"
+import { withExactIntegers } from "./relations.ts"
 import { execute } from "./statements.ts"
 
 /** The result of `run`. */
 export interface RunResult {
   /** The number of rows that the statement inserted, updated or deleted. */
   readonly changes: number | bigint
-  /** Absent if the statement returns rows. */
+  /** A `bigint` from 2^53. Absent if the statement returns rows. */
   readonly lastInsertRowid?: number | bigint
 }
 
@@ -55,8 +57,9 @@ export class Session<Schema extends Record<string, unknown>, Tables extends Tabl
   }
 
   prepareQuery(...args: Parameters<SQLiteRemoteSession<Schema, Tables>["prepareQuery"]>) {
-    const [, fields, , , mapper] = args
-    return this.#proxy(fields === undefined && mapper === undefined).prepareQuery(...args)
+    const [query, fields, method, isArrayMode, mapper, ...rest] = args
+    const proxy = this.#proxy(fields === undefined && mapper === undefined)
+    return proxy.prepareQuery(query, fields, method, isArrayMode, mapper && withExactIntegers(mapper), ...rest)
   }
 
   /** An exception of the callback becomes a defect, which `runPromise` rethrows. */
@@ -64,11 +67,12 @@ export class Session<Schema extends Record<string, unknown>, Tables extends Tabl
     callback: (transaction: SQLiteTransaction<"async", RunResult, Schema, Tables>) => Promise<A>
   ): Promise<A> {
     const { dialect, schema } = this.#settings
+    const attempt = OutsideWrites.track(callback)
     return this.#atomically(Effect.flatMap(Effect.context<SqlClient.SqlClient>(), (services) => {
       const session = new Session<Schema, Tables>(services, this.#settings)
       const transaction = new Transaction<Schema, Tables>("async", dialect, session, schema)
       transactions.set(transaction, services)
-      return Effect.promise(async () => callback(transaction))
+      return Effect.promise(() => attempt(transaction))
     }))
   }
 

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import { SqlClient } from "effect/sql"
 import { Buffer } from "node:buffer"
+import { narrowed } from "../client/largeIntegers.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 
 interface Query {
@@ -15,7 +16,7 @@ interface Query {
 /** Drizzle's column types expect buffers and numbers. An integer that a number would round stays a `bigint`. */
 const driverValueOf = (value: unknown): unknown => {
   if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.byteLength)
-  return typeof value === "bigint" && Number.isSafeInteger(Number(value)) ? Number(value) : value
+  return narrowed(value)
 }
 
 const resultOf = Effect.fnUntraced(function*({ method, params, sql }: Query, isRaw: boolean) {
