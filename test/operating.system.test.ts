@@ -70,7 +70,8 @@ type Fixture = Effect.Success<typeof start>
 const argumentsOf = ({ folder, localize }: Fixture, command: string): ReadonlyArray<string> => {
   const args = localize(command).split(" ").slice(1)
   const isRunning = !/^(?:doctor|restore)$/.test(args[0] ?? "")
-  return isRunning ? [...args, "--settings", join(folder, "kv.env")] : args
+  const endOfFlags = args.includes("--") ? args.indexOf("--") : args.length
+  return isRunning ? args.toSpliced(endOfFlags, 0, "--settings", join(folder, "kv.env")) : args
 }
 
 /** Runs a command until it prints something, then sends SIGINT. */
@@ -114,6 +115,10 @@ const steps: ReadonlyArray<readonly [command: string, step: Step]> = [
   ["effect-raft alarms", { output: /^No alarms\.$/ }],
   ["effect-raft alarms clear n3 --kind disk", { output: /^No alarms to clear\.$/ }],
   ["effect-raft alarms clear", { output: /^No alarms to clear\.$/ }],
+  // The key-value store has no background work, so these show only that the name and the ID arrive.
+  ["effect-raft retry mail welcome-17", { output: /mail has no failure with ID welcome-17/, code: 2 }],
+  ["effect-raft retry report 2026-03-01T04:00:00.000Z", { output: / 2026-03-01T04:00:00\.000Z/, code: 2 }],
+  ["effect-raft retry -- mail -17", { output: / -17/, code: 2 }],
   ["effect-raft add n4 10.0.0.4:7101", { before: run("n4"), output: /Member n4 added as a voter/ }],
   [
     "effect-raft add n5 10.0.0.5:7101 --learner --metadata zone=b",
@@ -162,7 +167,7 @@ it.live(
           : { code: yield* Program.run(args), out: (yield* TestConsole.logLines).slice(lines.length).join("\n") }
         const err = (yield* TestConsole.errorLines).slice(errors.length).join("\n")
         assert.deepStrictEqual([command, done.code], [command, code], `${done.out}${err}`)
-        assert.match(done.out, output)
+        assert.match(code === 2 ? err : done.out, output)
       }
       assert.isTrue(existsSync(join(folder, "restored", "n2")))
     }).pipe(Effect.scoped, Effect.provide([NodeServices.layer, TestConsole.layer]))

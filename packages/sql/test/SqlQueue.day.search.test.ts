@@ -1,4 +1,4 @@
-/** Tests that a virtual day with an idle queue and an hourly cron job writes only the job's claims. */
+/** Tests that a virtual day with an idle queue and an hourly cron job writes only for the job's runs. */
 import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
@@ -34,6 +34,7 @@ it.effect("an idle day runs each hourly occurrence, writes little, and leaves th
       yield* leader.run(Effect.flatMap(mails, ({ offer }) => offer("ada")))
       yield* Effect.sleep("1 second")
       assert.deepStrictEqual([hours, sent], [Array.range(1, 24), ["ada"]])
-      assert.isAtMost(entries, 24 * 5)
+      // Each node sends a claim. The winner counts its attempt, records the result and releases the claim.
+      assert.isAtMost(entries, 24 * (3 + 3))
     }))
 })
