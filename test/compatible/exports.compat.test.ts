@@ -29,6 +29,9 @@ const accepted = [
   /Replicated(?::|\.)? ?ServiceClass cannot be constructed as before\. Type 'Functions<D>'/,
   // Only the package creates the stores' services, which have gained commands. Applications just pass them to a node.
   /@effect-raft\/stores: [Ss]ervices cannot be (?:constructed|used) as before\. Type 'Client<.*is missing/,
+  // These services have gained queries. Only their own layers construct their clients.
+  /(?:Queues|Overview: layerClient) cannot be used as before\. Type 'Client<.*is missing/,
+  /ReplicatedCron(?:\.|: )(?:ReplicatedCron|layer) cannot be used as before\. Property 'Names' is missing/,
   // Applications construct client options, and do not read them.
   /HttpClientOptions cannot be read as before/,
   // These list all settings, so they grow with new ones.
@@ -37,6 +40,7 @@ const accepted = [
   /Doctor(?:\.|: )command cannot be used as before\. Property 'listsSources' is missing/,
   /LastResort(?:\.|: )command cannot be used as before\. (?:Property 'execute' is missing|.*: dryRun, execute)/,
   /(?:Backup|Restore)(?:\.|: )command cannot be used as before\. Property '(?:snapshotUrl|restoreId)' is missing/,
+  /Running(?:\.|: )commands cannot be used as before\. Property 'json' is missing/,
   // This lists all commands for a running cluster, so it grows with new ones.
   /Running(?:\.|: )commands cannot be used as before\. Source has \d+ element/,
   // These services are part of `Command.Environment`, so every application that runs a command provides them.

@@ -46,12 +46,12 @@ import * as VolumeIdentity from "./internal/volumeIdentity.ts"
 export type Services<Selves extends ReadonlyArray<unknown>> = { readonly [K in keyof Selves]: NodeLayer<Selves[K]> }
 
 /**
- * What a node provides: the clients of its services, the locks, cron and `Raft`.
+ * What a node provides: the clients of its services, the locks and `Raft`.
  *
  * @category models
  * @since 0.6.0
  */
-export type Provided<Self> = Self | Locks.Locks | ReplicatedCron | Raft.Raft
+export type Provided<Self> = Self | Locks.Locks | Raft.Raft
 
 /**
  * Why a node did not start. `Lost` means that it lost the migration lock while `migrate` was running.
@@ -107,9 +107,9 @@ export const layer = <const Selves extends ReadonlyArray<unknown>, E = never, R 
   services: Services<Selves>,
   options: Options<E, R>
 ): Layer.Layer<
-  Provided<Selves[number]>,
+  Provided<Selves[number] | ReplicatedCron>,
   E | StartError | Config.ConfigError | RaftConfig.ConfigError | TcpOptionsError,
-  Exclude<Exclude<R, Scope>, Provided<Selves[number]>>
+  Exclude<Exclude<R, Scope>, Provided<Selves[number] | ReplicatedCron>>
 > =>
   Layer.unwrap(Effect.gen(function*() {
     const config = yield* Effect.tapError(RaftConfig.makeConfig(yield* RaftConfig.RaftConfig), logInvalid)
@@ -141,7 +141,11 @@ export const layer = <const Selves extends ReadonlyArray<unknown>, E = never, R 
 export const layerMemory = <const Selves extends ReadonlyArray<unknown>, E = never, R = never>(
   services: Services<Selves>,
   { migrate }: StartOptions<E, R> = {}
-): Layer.Layer<Provided<Selves[number]>, E | StartError, Exclude<Exclude<R, Scope>, Provided<Selves[number]>>> => {
+): Layer.Layer<
+  Provided<Selves[number] | ReplicatedCron>,
+  E | StartError,
+  Exclude<Exclude<R, Scope>, Provided<Selves[number] | ReplicatedCron>>
+> => {
   const network = Layer.fresh(Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer()))
   const node = Startup.nodeOf<Selves>(services, SoleMember.at("n1"), ":memory:")
   return Startup.whenReady<Selves[number] | ReplicatedCron, StartError, never, E, R>(
@@ -166,9 +170,9 @@ export const layerSimulated =
     { migrate }: StartOptions<E, R> = {}
   ) =>
   (options: Raft.Options): Layer.Layer<
-    Provided<Selves[number]>,
+    Provided<Selves[number] | ReplicatedCron>,
     E | StartError,
-    Storage | Transport | Exclude<Exclude<R, Scope>, Provided<Selves[number]>>
+    Storage | Transport | Exclude<Exclude<R, Scope>, Provided<Selves[number] | ReplicatedCron>>
   > =>
     Startup.whenReady<Selves[number] | ReplicatedCron, StartError, Storage | Transport, E, R>(
       Startup.nodeOf<Selves>(services, options, ":memory:"),

@@ -23,12 +23,22 @@ export interface Series {
   readonly type: Metric.Metric.Type
   readonly description: string
   readonly attributes?: Metric.Metric.AttributeSet
-  readonly get: () => Metric.GaugeState<number | bigint> | Metric.CounterState<number> | Metric.HistogramState
+  readonly get: () => Metric.GaugeState<bigint> | Metric.CounterState<number> | Metric.HistogramState
   /**
    * If set, the series is not registered until this histogram has a value, because an empty histogram has no minimum or
    * maximum.
    */
   readonly histogram?: Histogram
+}
+
+/**
+ * A gauge whose value may have a fraction.
+ *
+ * @category models
+ * @since 0.7.0
+ */
+export interface FloatSeries extends Omit<Series, "get"> {
+  readonly get: () => Metric.GaugeState<number>
 }
 
 /**
@@ -93,27 +103,31 @@ export const seconds = (
 export const publish: (
   labels: { readonly cluster?: string; readonly node?: string },
   all: ReadonlyArray<Series>
-) => Effect.Effect<(series: Series) => () => void, never, Scope> = Effect.fnUntraced(function*(labels, all) {
-  const context = yield* Effect.context<never>()
-  const registry = Context.get(context, Metric.MetricRegistry)
-  const common = { ...labels, ...Context.get(context, Metric.CurrentMetricAttributes) }
-  const removals = new Set<() => void>()
-  const register = ({ attributes: own, description, get, histogram, name, type }: Series): () => void => {
-    const [id, attributes] = [`effect_raft_${name}`, { ...common, ...own }]
-    const key = JSON.stringify([id, attributes])
-    const metadata = { id, type, description, attributes, hooks: { get, update: constVoid, modify: constVoid } }
-    const remove = () => {
-      removals.delete(remove)
-      // Delete only this node's own series. Another node with the same ID may have registered the same key since.
-      if (registry.get(key) === metadata) registry.delete(key)
+) => Effect.Effect<(series: Series | FloatSeries) => () => void, never, Scope> = Effect.fnUntraced(
+  function*(labels, all) {
+    const context = yield* Effect.context<never>()
+    const registry = Context.get(context, Metric.MetricRegistry)
+    const common = { ...labels, ...Context.get(context, Metric.CurrentMetricAttributes) }
+    const removals = new Set<() => void>()
+    const register = (
+      { attributes: own, description, get, histogram, name, type }: Series | FloatSeries
+    ): () => void => {
+      const [id, attributes] = [`effect_raft_${name}`, { ...common, ...own }]
+      const key = JSON.stringify([id, attributes])
+      const metadata = { id, type, description, attributes, hooks: { get, update: constVoid, modify: constVoid } }
+      const remove = () => {
+        removals.delete(remove)
+        // Delete only this node's own series. Another node with the same ID may have registered the same key since.
+        if (registry.get(key) === metadata) registry.delete(key)
+      }
+      const add = () => void (removals.has(remove) && registry.set(key, metadata))
+      removals.add(remove)
+      if (histogram === undefined) add()
+      else histogram.onFirst(add)
+      return remove
     }
-    const add = () => void (removals.has(remove) && registry.set(key, metadata))
-    removals.add(remove)
-    if (histogram === undefined) add()
-    else histogram.onFirst(add)
-    return remove
+    yield* Effect.addFinalizer(() => Effect.sync(() => removals.forEach((remove) => remove())))
+    for (const series of all) register(series)
+    return register
   }
-  yield* Effect.addFinalizer(() => Effect.sync(() => removals.forEach((remove) => remove())))
-  for (const series of all) register(series)
-  return register
-})
+)

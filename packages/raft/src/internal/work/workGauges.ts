@@ -34,7 +34,13 @@ const gauge = (
   name: keyof typeof descriptions,
   value: number,
   attributes: Record<string, string>
-): MetricSeries.Series => ({ name, type: "Gauge", description: descriptions[name], attributes, get: () => ({ value }) })
+): MetricSeries.FloatSeries => ({
+  name,
+  type: "Gauge",
+  description: descriptions[name],
+  attributes,
+  get: () => ({ value })
+})
 
 const seriesOf = ({ kind, lastSuccess, name, oldestWaiting, table, ...counts }: WorkSample) => {
   const labels = { kind, name, ...table !== undefined && { table } }
@@ -56,9 +62,9 @@ export const exportGauges = Effect.fnUntraced(function*<E, R>(
   const raft = Option.getOrUndefined(yield* Effect.serviceOption(Raft))
   const register = yield* MetricSeries.publish(raft === undefined ? {} : { node: (yield* raft.status).id }, [])
   /** Every series that was ever exported, with the value 0. */
-  const zeros = new Map<string, MetricSeries.Series>()
+  const zeros = new Map<string, MetricSeries.FloatSeries>()
   let removals: ReadonlyArray<() => void> = []
-  const replace = (all: Iterable<MetricSeries.Series>) => {
+  const replace = (all: Iterable<MetricSeries.FloatSeries>) => {
     for (const remove of removals) remove()
     removals = Array.from(all, (series) => register(series))
   }
