@@ -1,11 +1,12 @@
 /** Best-effort release of a resource that a caller holds in the cluster. */
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
 import { Busy, Fatal } from "../../RaftError.ts"
 
 const schedule = Schedule.spaced(100)
 
-const isOverload = (error: unknown): boolean => error instanceof Busy && error.kind === "Overloaded"
+const isOverload = (error: unknown): boolean => Schema.is(Busy)(error) && error.kind === "Overloaded"
 
 /**
  * Retries an idempotent release for up to one second. If the node is overloaded, the retries continue in the background
@@ -16,7 +17,7 @@ export const releaseBestEffort = <A, E, R>(release: Effect.Effect<A, E, R>): Eff
     let isOverloaded = false
     const retryInBackground = () =>
       release.pipe(
-        Effect.retry({ until: (error) => error instanceof Fatal, schedule }),
+        Effect.retry({ until: (error) => Schema.is(Fatal)(error), schedule }),
         Effect.timeout("10 seconds"),
         Effect.forkDetach
       )

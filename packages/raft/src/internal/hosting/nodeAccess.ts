@@ -30,7 +30,7 @@ export interface Records {
 }
 
 /** The records are attached to the `Raft` service, so that test doubles of that service need not implement them. */
-export const records = Attachment.make<Records>("Records")
+export const records = Attachment.shared<Records>("Records")
 
 /** The server that handles a node's remote clients. */
-export const server = Attachment.make<RequestServer>("RequestServer")
+export const server = Attachment.shared<RequestServer>("RequestServer")

@@ -61,7 +61,7 @@ export const takeOne = <A, E, R, XA, XE, XR>(
   )
 
 /** Maps a supervised `take` to the original, so that a worker with its own options does not supervise it twice. */
-const originals = Attachment.make<unknown>("UnsupervisedTake")
+const originals = Attachment.shared<unknown>("UnsupervisedTake")
 
 /** Gives a queue a `take` that supervises its handler. */
 export const supervise =

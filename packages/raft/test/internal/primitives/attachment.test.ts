@@ -19,3 +19,16 @@ describe("a value attached to an object", () => {
     assert.strictEqual(age.find(Extended), 8)
   })
 })
+
+describe("another copy of the package", async () => {
+  const path = "../../../src/internal/primitives/attachment.ts?copy"
+  const other: typeof Attachment = await import(path)
+
+  it("finds a shared value", () => {
+    assert.strictEqual(other.shared("Size").find(Attachment.shared("Size").attach({}, 7)), 7)
+  })
+
+  it("reports the two copies for any other value", () => {
+    assert.throws(() => other.make("Age").find(Attachment.make("Age").attach({}, 7)), "two copies of effect-raft")
+  })
+})

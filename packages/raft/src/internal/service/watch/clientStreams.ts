@@ -18,7 +18,7 @@ export interface ClientStreams {
 
 type Queries = Readonly<Record<string, (payload: unknown, options: unknown) => Effect.Effect<unknown, unknown>>>
 
-const streamsOf = Attachment.make<ClientStreams>("ClientStreams")
+const streamsOf = Attachment.shared<ClientStreams>("ClientStreams")
 
 /**
  * Attaches the streams to a client. They cannot be fields, because a client's field names are the user's command and

@@ -5,7 +5,7 @@ import * as Attachment from "../../primitives/attachment.ts"
 /** Returns the part of the state that a query depends on. */
 export type Selector = (state: unknown, payload: unknown) => unknown
 
-const selectors = Attachment.make<Selector>("Selector")
+const selectors = Attachment.shared<Selector>("Selector")
 
 /** Creates a query handler that receives only the selected part of the state and the payload. */
 export const make = <State, Payload, Part, Reply>(
