@@ -1,7 +1,7 @@
 /** Keepalives on a slow HTTP response. They let a client distinguish a busy member from an unreachable member. */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { HttpServerResponse } from "effect/http"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 
