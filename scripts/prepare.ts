@@ -6,6 +6,7 @@
  */
 import { execFileSync } from "node:child_process"
 import { join, resolve } from "node:path"
+import { bundlePackage } from "./bundlePackage.ts"
 import { copyPackage, folders, linkPackage, linkStableDrizzle, manifestOf } from "./packages.ts"
 
 const run = (command: string, ...args: ReadonlyArray<string>) =>
@@ -17,5 +18,8 @@ else {
   for (const source of sources) linkPackage(".", manifestOf(source).name, resolve(source))
   linkStableDrizzle("packages/sql")
   run("tsc", "-b", ...sources)
-  for (const folder of folders) copyPackage(join("packages", folder), join("dist", folder))
+  for (const folder of folders) {
+    copyPackage(join("packages", folder), join("dist", folder))
+    await bundlePackage(join("packages", folder), join("dist", folder))
+  }
 }

@@ -3,6 +3,7 @@ import { mkdirSync, renameSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { build, type InlineConfig, type Plugin } from "vite"
+import { eagerDriver } from "../scripts/bundlePackage.ts"
 
 /** Bundles with Vite and returns the output chunks. Writes files only if the options enable it. */
 export const bundle = async (options: InlineConfig) => {
@@ -30,20 +31,11 @@ const sourceLocations: Plugin = {
   }
 }
 
-/**
- * Keeps `eagerLoad` from being tree-shaken. Without it a node waits for its driver to load, which never happens in
- * virtual time.
- */
-const driver: Plugin = {
-  name: "driver",
-  transform: { filter: { id: /eagerLoad\.[jt]s$/ }, handler: () => ({ moduleSideEffects: true }) }
-}
-
 /** Bundles Node.js scripts into a folder, each as `NAME.mjs`. A bundle starts in a third of the time of its sources. */
 export const bundlePrograms = async (sources: Readonly<Record<string, string>>, folder: string): Promise<void> => {
   const output = { entryFileNames: "[name].mjs", chunkFileNames: "[name].mjs" }
   const files = await bundle({
-    plugins: [sourceLocations, driver],
+    plugins: [sourceLocations, eagerDriver],
     build: { ssr: true, rolldownOptions: { input: { ...sources }, output } },
     ssr: { noExternal: true, external: ["vitest", "@effect/vitest"] }
   })

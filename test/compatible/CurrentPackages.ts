@@ -1,5 +1,7 @@
 /** Installs the current packages as they would be published. */
-import { folders } from "../../scripts/packages.ts"
+import { join } from "node:path"
+import { bundlePackage } from "../../scripts/bundlePackage.ts"
+import { folders, manifestOf } from "../../scripts/packages.ts"
 import { install } from "../released/Packages.ts"
 import { root, tsc } from "../released/Release.ts"
 
@@ -21,4 +23,13 @@ export const compilerOptions = {
 export const installCurrent = (directory: string): void => {
   tsc(["-b", ...folders.map((folder) => `packages/${folder}`)], root)
   install(root, directory)
+}
+
+/** Like `installCurrent`, with the bundles that programs load when they run. */
+export const installBundled = async (directory: string): Promise<void> => {
+  installCurrent(directory)
+  for (const folder of folders) {
+    const source = join(root, "packages", folder)
+    await bundlePackage(source, join(directory, "node_modules", manifestOf(source).name))
+  }
 }

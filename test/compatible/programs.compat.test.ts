@@ -14,7 +14,7 @@ import { isServer, runServer } from "../guide/servers.ts"
 import { environment, isSuite, withFreePorts, withoutRaces } from "../guide/snippets.ts"
 import { withoutRoutine } from "../printed.ts"
 import { releases, results, root, tsc, unpack } from "../released/Release.ts"
-import { compilerOptions, installCurrent } from "./CurrentPackages.ts"
+import { compilerOptions, installBundled } from "./CurrentPackages.ts"
 
 const work = join(results, "compatible", "programs")
 
@@ -52,7 +52,7 @@ const current = globSync("docs/guide/*.md", { cwd: root }).map((page) => readFil
   ""
 )
 
-installCurrent(work)
+await installBundled(work)
 for (const release of releases) {
   rmSync(join(work, release), { recursive: true, force: true })
   for (const folder of ["examples", "guide"]) {

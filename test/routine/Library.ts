@@ -1,10 +1,11 @@
 /** `App.ts` and the CLI on each version of effect-raft. */
 import { Effect } from "effect"
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { cp } from "node:fs/promises"
 import { stripTypeScriptTypes } from "node:module"
 import { join } from "node:path"
 import { manifestOf } from "../../scripts/packages.ts"
-import { installCurrent } from "../compatible/CurrentPackages.ts"
+import { installBundled } from "../compatible/CurrentPackages.ts"
 import { programOf, sources } from "../programs.ts"
 import { latest, releases, results, unpack } from "../released/Release.ts"
 
@@ -15,11 +16,11 @@ export interface Library {
   readonly finishesJobs: boolean
 }
 
-const installed = Effect.fnUntraced(function*(finishesJobs: boolean, install: (project: string) => void) {
+const installed = Effect.fnUntraced(function*(finishesJobs: boolean, install: (project: string) => Promise<void>) {
   mkdirSync(results, { recursive: true })
   const project = mkdtempSync(join(results, "routine-"))
   yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(project, { recursive: true })))
-  install(project)
+  yield* Effect.promise(() => install(project))
   const [app, cli] = [join(project, "App.mjs"), join(project, "node_modules/@effect-raft/cli")]
   // The CLI reads its version, which `Packages.install` removes.
   writeFileSync(join(cli, "package.json"), JSON.stringify({ ...manifestOf(cli), version: "0.0.0" }))
@@ -31,7 +32,7 @@ const installed = Effect.fnUntraced(function*(finishesJobs: boolean, install: (p
 const ofRelease = (release: typeof releases[number]) =>
   installed(
     releases.indexOf(release) > releases.indexOf("8246e2f"),
-    (project) => cpSync(join(unpack(release), "node_modules"), join(project, "node_modules"), { recursive: true })
+    (project) => cp(join(unpack(release), "node_modules"), join(project, "node_modules"), { recursive: true })
   )
 
 /** The latest release. */
@@ -41,7 +42,7 @@ export const released = ofRelease(latest)
 export const beforeLevel2 = ofRelease("159a3f6")
 
 /** This checkout, built and installed as users have it. */
-export const built = installed(true, installCurrent)
+export const built = installed(true, installBundled)
 
 /** This checkout as bundles, which start faster. */
 export const bundled = (): Library => ({ app: programOf("routine"), cli: programOf("effect-raft"), finishesJobs: true })

@@ -4,7 +4,8 @@ import { devNull } from "node:os"
 import { dirname } from "node:path"
 import { memoryLimit } from "./largeHeap.ts"
 import type { Role } from "./worker.ts"
-import { loader } from "./workerCode.ts"
+import { loader } from "./workerLoader.ts"
+import { isTypeScript } from "./workerSources.ts"
 
 /** On Linux, this link leads to the running executable even after its file was replaced or removed. */
 const running = "/proc/self/exe"
@@ -50,7 +51,7 @@ const defaultFlags = ({ writes }: Role): ReadonlyArray<string> => {
 }
 
 /** Node strips types with WebAssembly. Optimizing that code would only cost memory, because it runs once. */
-const sourceFlags = import.meta.url.endsWith(".ts") ? ["--liftoff-only"] : []
+const sourceFlags = isTypeScript ? ["--liftoff-only"] : []
 
 const flagsOf = (role: Role): ReadonlyArray<string> => {
   const { largeHeap } = role

@@ -1,9 +1,7 @@
 /** One operating system process that runs `worker.ts`. */
-import * as Result from "effect/Result"
 import { MixedScheduler } from "effect/Scheduler"
 import { type ChildProcess, spawn } from "node:child_process"
 import type { Socket } from "node:net"
-import { basename, extname } from "node:path"
 import { createInterface } from "node:readline"
 import { Readable } from "node:stream"
 import type { Row } from "../protocol/statement.ts"
@@ -12,8 +10,8 @@ import * as Frames from "./frames.ts"
 import * as RowBatches from "./rowBatches.ts"
 import type { Progress } from "./watchdog.ts"
 import type { CallRequest, CallResponse, Role, Started } from "./worker.ts"
-import * as WorkerCode from "./workerCode.ts"
 import { argumentsOf, environmentOf, executable, workingDirectory } from "./workerCommand.ts"
+import * as WorkerSources from "./workerSources.ts"
 
 export interface Events {
   readonly onMessage: (message: CallResponse<never> | Started) => void
@@ -30,18 +28,6 @@ export interface WorkerProcess {
   /** Sets whether the process keeps the node's event loop alive. */
   readonly keepAlive: (isKept: boolean) => void
 }
-
-/** The worker file has this file's extension: `.ts` in the sources, `.js` in the published package. */
-const workerUrl = new URL(`./worker${extname(import.meta.url)}`, import.meta.url)
-
-/** In a bundle, the worker file is missing, or is a file of the application that has the same name. */
-const isBundled = !basename(import.meta.url).startsWith("workerProcess.")
-
-const bundled = "@effect-raft/sql cannot be bundled, because it starts child processes from its own files. " +
-  "Keep it external, for example with esbuild's --packages=external"
-
-/** Read while the package loads, so that both are one version. A failure matters only once a worker is needed. */
-const workerCode = isBundled ? Result.fail(new Error(bundled)) : Result.try(() => WorkerCode.read(workerUrl))
 
 /** The number of characters kept from the standard error of a worker. */
 const maxErrorOutput = 4096
@@ -80,7 +66,7 @@ const receive = (socket: Socket, onMessage: Events["onMessage"]): void => {
 }
 
 export const start = (role: Role, { onExit, onMessage, onProgress }: Events): WorkerProcess => {
-  const input = Result.getOrThrow(workerCode)
+  const input = WorkerSources.get()
   const child = spawn(executable(), [...argumentsOf(role), sqliteVersion, JSON.stringify(role)], {
     cwd: workingDirectory(),
     env: environmentOf(role.file, process.env),

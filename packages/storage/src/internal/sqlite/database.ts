@@ -9,11 +9,11 @@ import { Corrupt, Failed, Locked, StorageError } from "effect-raft/Storage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import { extname } from "node:path"
 import { Worker } from "node:worker_threads"
 import type { Corruption } from "./databaseFiles.ts"
 import type { Failure, Rows, Statement as WorkerStatement, Value } from "./statements.ts"
 import type { WorkerRequest, WorkerResponse } from "./worker.ts"
+import { workerScript } from "./workerScript.ts"
 
 /** A statement whose blobs are lists of chunks. The chunks are copied once, and the caller retains ownership. */
 export interface Statement extends Omit<WorkerStatement, "values"> {
@@ -67,8 +67,7 @@ const maxCorruptPages = 10
 
 /** A worker thread that hosts one database at a time. */
 export class Thread {
-  // The sources run as TypeScript and the published package as JavaScript, so use this file's extension.
-  readonly #worker = new Worker(new URL(`./worker${extname(import.meta.url)}`, import.meta.url))
+  readonly #worker = new Worker(workerScript, { eval: typeof workerScript === "string" })
   /** Callbacks of the pending requests, oldest first. */
   readonly #pending: Array<(response: WorkerResponse) => void> = []
   #path = ""

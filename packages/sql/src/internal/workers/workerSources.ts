@@ -3,9 +3,13 @@
  *
  * Workers start on demand, and by then a deployment may have replaced or removed the package's files. A worker also
  * resolves no modules, so it needs none of the application's loaders, such as that of Yarn PnP.
+ *
+ * In the published bundle, `scripts/bundlePackage.ts` replaces this module with one that contains the code.
  */
+import * as Result from "effect/Result"
 import { readFileSync } from "node:fs"
 import { createRequire } from "node:module"
+import { basename, extname } from "node:path"
 import { pathToFileURL } from "node:url"
 
 /** Matches static imports in this project's formatting, apart from those of types and built-in modules. */
@@ -15,7 +19,7 @@ const imports = /^((?:import|export) (?!type )(?:[\w\s{},*$]+ from )?)"(?!node:)
 const nameOf = (url: URL): string => `effect-raft:${url.pathname}`
 
 /** Returns a JSON list of the name and source of `entry`, followed by those of all modules that it needs. */
-export const read = (entry: URL): string => {
+const read = (entry: URL): string => {
   const sources = new Map<string, string>()
   const add = (url: URL): string => {
     const name = nameOf(url)
@@ -30,20 +34,17 @@ export const read = (entry: URL): string => {
   return JSON.stringify([...sources])
 }
 
-/** The script that runs the result of `read`. It is a single line, because process listings show it. */
-export const loader = `
-const sources = new Map(await (await import("node:stream/consumers")).json(process.stdin));
-const nodeModule = await import("node:module");
-const moduleOf = (source, isTyped) => isTyped && process.versions.deno
-  ? { source: nodeModule.stripTypeScriptTypes(source), format: "module" }
-  : { source, format: isTyped ? "module-typescript" : "module" };
-if (process.versions.bun) Bun.plugin({
-  setup: (build) => sources.forEach((contents, url) => build.module(url, () => ({ contents, loader: "ts" })))
-});
-else nodeModule.registerHooks({
-  resolve: (url, context, next) => sources.has(url) ? { url, shortCircuit: true } : next(url, context),
-  load: (url, context, next) => sources.has(url)
-    ? { ...moduleOf(sources.get(url), url.endsWith(".ts")), shortCircuit: true }
-    : next(url, context)
-});
-await import(sources.keys().next().value)`.replaceAll(/\s+/g, " ")
+/** In an application's bundle, the worker file is missing, or is a file of the application that has the same name. */
+const isBundled = !basename(import.meta.url).startsWith("workerSources.")
+
+const bundled = "@effect-raft/sql was bundled from its sources or for a browser, so it cannot start its child " +
+  "processes. Bundle the installed package for Node.js, for example with esbuild's --platform=node"
+
+/** Read while the package loads, so that both are one version. A failure matters only once a worker is needed. */
+const sources = isBundled
+  ? Result.fail(new Error(bundled))
+  : Result.try(() => read(new URL(`./worker${extname(import.meta.url)}`, import.meta.url)))
+
+export const get = (): string => Result.getOrThrow(sources)
+
+export const isTypeScript: boolean = import.meta.url.endsWith(".ts")

@@ -1,0 +1,21 @@
+import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import { readFileSync, writeFileSync } from "node:fs"
+import { createRequire } from "node:module"
+import { join } from "node:path"
+import type * as WorkerSources from "../../../src/internal/workers/workerSources.ts"
+import { temporaryDirectory } from "../../temporaryDirectory.ts"
+
+it.effect("in a bundle of the sources, the error names the fix, and the application's worker file is not read", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    // As in a bundle, the module has another name and location, and its imports are resolved.
+    const source = new URL("../../../src/internal/workers/workerSources.ts", import.meta.url)
+    const { resolve } = createRequire(source)
+    const code = readFileSync(source, "utf8")
+      .replaceAll(/ from "([^"]+)"$/gm, (_, path) => ` from ${JSON.stringify(resolve(path))}`)
+    writeFileSync(join(directory, "app.ts"), code)
+    writeFileSync(join(directory, "worker.ts"), "")
+    const bundle: typeof WorkerSources = yield* Effect.promise(() => import(join(directory, "app.ts")))
+    assert.throws(bundle.get, /Bundle the installed package/)
+  }))

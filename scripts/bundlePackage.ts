@@ -1,0 +1,99 @@
+/** Adds the bundle that servers load to a published package. See `docs/internals/decisions/bundled-packages.md`. */
+import { writeFileSync } from "node:fs"
+import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path"
+import { build, type BuildOptions, type Plugin, type Rolldown } from "vite"
+import { buildVersion, manifestOf } from "./packages.ts"
+
+/** Runs Rolldown through Vite, for Node.js. */
+const bundle = (root: string, options: BuildOptions, plugins: Array<Plugin> = []) =>
+  build({
+    root,
+    configFile: false,
+    logLevel: "error",
+    plugins,
+    ssr: { noExternal: true },
+    build: { ssr: true, target: "es2024", ...options }
+  })
+
+/** Bundles the `worker.ts` of a folder into a script that imports only built-in modules. */
+const workerIn = async (folder: string, format: Rolldown.ModuleFormat): Promise<string> => {
+  const output = { format, comments: false, codeSplitting: false }
+  const built = await bundle(folder, { write: false, rolldownOptions: { input: join(folder, "worker.ts"), output } })
+  if (!("output" in built)) throw new Error(`the worker in ${folder} has no single output`)
+  return built.output[0].code
+}
+
+/** Replaces the modules that locate a worker's files with modules that contain its code. */
+const embeddedWorkers: Plugin = {
+  name: "embedded-workers",
+  load: {
+    filter: { id: /\/(?:workers\/workerSources|sqlite\/workerScript)\.ts$/ },
+    handler: async (id) => {
+      const map = { mappings: "" } as const
+      if (basename(id) === "workerSources.ts") {
+        const sources = JSON.stringify([["effect-raft:/worker.js", await workerIn(dirname(id), "esm")]])
+        return { code: `export const isTypeScript = false, get = () => ${JSON.stringify(sources)}`, map }
+      }
+      // A thread that inherits `--input-type=module` has no `require`.
+      const script = `((require) => {"use strict";${await workerIn(dirname(id), "cjs")}\n})(process.getBuiltinModule)`
+      return { code: `export const workerScript = ${JSON.stringify(script)}`, map }
+    }
+  }
+}
+
+/** Keeps `eagerLoad`. Without it a node waits for its driver to load, which never happens in virtual time. */
+export const eagerDriver: Plugin = {
+  name: "eager-driver",
+  transform: { filter: { id: /eagerLoad\.[jt]s$/ }, handler: () => ({ moduleSideEffects: true }) }
+}
+
+const reportedVersion = (source: string): Plugin => ({
+  name: "reported-version",
+  transform: {
+    filter: { id: /\/status\/version\.ts$/ },
+    handler: (code) => ({ code: code.replace(manifestOf(source).version, buildVersion(source)), map: null })
+  }
+})
+
+const inBundle = (path: string): string => path.replace("./dist/", "./bundle/")
+
+const conditionsOf = (path: string) =>
+  path.endsWith(".js") ? { types: path.replace(/js$/, "d.ts"), browser: path, default: inBundle(path) } : path
+
+const mapPaths = (paths: object | undefined, change: (path: string) => unknown) =>
+  paths && Object.fromEntries(Object.entries(paths).map(([name, path]) => [name, change(String(path))]))
+
+/** Bundles the package in `source` into the copy that `copyPackage` has made in `target`. */
+export const bundlePackage = async (source: string, target: string): Promise<void> => {
+  const manifest = manifestOf(target)
+  const entries = Object.values({ ...manifest.exports, ...manifest.bin })
+    .flatMap((path) => /^\.\/dist\/(.+)\.js$/.exec(String(path))?.[1] ?? [])
+  await bundle(resolve(source), {
+    outDir: resolve(target, "bundle"),
+    sourcemap: true,
+    rolldownOptions: {
+      input: Object.fromEntries(entries.map((name) => [name, resolve(source, "src", `${name}.ts`)])),
+      external: (id) => !/^[.\0]/.test(id) && !isAbsolute(id),
+      preserveEntrySignatures: "strict",
+      output: {
+        entryFileNames: "[name].js",
+        // The CLI finds its manifest in the parent folder.
+        chunkFileNames: "[name]-[hash].js",
+        // A node needs most of the core. Other packages have entries with optional or costly imports.
+        codeSplitting: { groups: manifest.name === "effect-raft" ? [{ name: "core" }] : [] },
+        comments: { jsdoc: false },
+        minifyInternalExports: false,
+        // The maps refer to the sources in the copy.
+        sourcemapExcludeSources: true,
+        sourcemapPathTransform: (path, map) =>
+          relative(dirname(map), resolve(target, relative(source, resolve(dirname(map), path))))
+      }
+    }
+  }, [embeddedWorkers, eagerDriver, reportedVersion(source)])
+  const bundled = {
+    ...manifest,
+    exports: mapPaths(manifest.exports, conditionsOf),
+    bin: mapPaths(manifest.bin, inBundle)
+  }
+  writeFileSync(join(target, "package.json"), `${JSON.stringify(bundled, undefined, 2)}\n`)
+}
