@@ -189,7 +189,8 @@ export const layerSimulated =
  *
  * Another call with the same name replaces the runtime: pending promises get five seconds to settle, the old layer is
  * released, and then the new one is built. Runtimes that were returned earlier forward to the new one, but services
- * that were taken from them do not. If `NODE_ENV` is `production`, the first runtime is reused instead.
+ * that were taken from them do not. After a failed start, the next asynchronous call builds the layer again. If
+ * `NODE_ENV` is `production`, the first runtime is reused instead, and starts only once.
  *
  * @category constructors
  * @since 0.7.0

@@ -4,30 +4,42 @@
  * Each evaluation gets a handle that forwards to the current runtime, because a route that was loaded earlier keeps
  * its copy of the module. The registry is global, because a bundler may evaluate this module several times too.
  */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
+import * as Runtime from "effect/Runtime"
 
 /** How long a replacement waits for the pending promises of the old runtime, in milliseconds. */
 const drainTimeout = 5000
 
+const isProduction = (): boolean => process.env.NODE_ENV === "production"
+
 /** The runtime of one evaluation. It builds its layer only after all earlier generations have stopped. */
 class Generation<R, E> {
   readonly runtime: ManagedRuntime.ManagedRuntime<R, E>
+  private readonly layer: Layer.Layer<R, E>
   private readonly pending = new Set<Promise<unknown>>()
   private readonly awaitPrevious: Effect.Effect<unknown>
   private hasStarted = false
+  private hasFailed = false
 
   constructor(layer: Layer.Layer<R, E>, previous?: Generation<R, E>) {
     const wasRunning = previous !== undefined && previous.hasStarted && !previous.isDisposed
     const stopped = previous?.retire()
+    this.layer = layer
     this.awaitPrevious = stopped === undefined ? Effect.void : Effect.promise(() => stopped)
     this.runtime = ManagedRuntime.make(Layer.unwrap(Effect.suspend(() => {
       this.hasStarted = true
-      return Effect.as(this.awaitPrevious, layer)
+      return Effect.as(this.awaitPrevious, Layer.tapCause(layer, () => Effect.sync(() => this.hasFailed = true)))
     })))
-    // Cron jobs and workers must continue without a request. If the start fails, each call gets its error.
-    if (wasRunning) this.runtime.runFork(Effect.void)
+    // Cron jobs and workers must continue without a request.
+    if (wasRunning) Effect.runFork(Effect.catchCause(this.runtime.contextEffect, (cause) => this.report(cause)))
+  }
+
+  /** Starts again after a failed start, because a corrected SQL file or a freed port causes no reload. */
+  orRetry(): Generation<R, E> {
+    return this.hasFailed && !this.isDisposed && !isProduction() ? new Generation(this.layer, this) : this
   }
 
   get isDisposed(): boolean {
@@ -41,6 +53,12 @@ class Generation<R, E> {
   track<A>(call: Promise<A>): Promise<A> {
     this.pending.add(call)
     return call.finally(() => this.pending.delete(call))
+  }
+
+  /** Logs a failed start, unless a caller gets the error or the node has logged it. */
+  private report(cause: Cause.Cause<E>): Effect.Effect<void> {
+    const isUnseen = this.pending.size === 0 && !this.isDisposed && Runtime.getErrorReported(Cause.squash(cause))
+    return isUnseen ? Effect.logError("the reloaded runtime did not start", cause) : Effect.void
   }
 
   private retire(): Promise<void> {
@@ -60,6 +78,8 @@ interface Slot<R, E> {
 const handleOf = <R, E>(slot: Slot<R, E>): ManagedRuntime.ManagedRuntime<R, E> => {
   const disposeEffect = Effect.suspend(() => slot.current.dispose)
   const dispose = () => Effect.runPromise(disposeEffect)
+  const runtime = () => (slot.current = slot.current.orRetry()).runtime
+  const track = <A>(call: Promise<A>) => slot.current.track(call)
   return {
     // This copies the type ID, which Effect does not export.
     ...slot.current.runtime,
@@ -72,12 +92,12 @@ const handleOf = <R, E>(slot: Slot<R, E>): ManagedRuntime.ManagedRuntime<R, E> =
     get cachedContext() {
       return slot.current.runtime.cachedContext
     },
-    contextEffect: Effect.suspend(() => slot.current.runtime.contextEffect),
-    context: () => slot.current.track(slot.current.runtime.context()),
-    runPromise: (effect, options) => slot.current.track(slot.current.runtime.runPromise(effect, options)),
-    runPromiseExit: (effect, options) => slot.current.track(slot.current.runtime.runPromiseExit(effect, options)),
-    runFork: (effect, options) => slot.current.runtime.runFork(effect, options),
-    runCallback: (effect, options) => slot.current.runtime.runCallback(effect, options),
+    contextEffect: Effect.suspend(() => runtime().contextEffect),
+    context: () => track(runtime().context()),
+    runPromise: (effect, options) => track(runtime().runPromise(effect, options)),
+    runPromiseExit: (effect, options) => track(runtime().runPromiseExit(effect, options)),
+    runFork: (effect, options) => runtime().runFork(effect, options),
+    runCallback: (effect, options) => runtime().runCallback(effect, options),
     runSync: (effect) => slot.current.runtime.runSync(effect),
     runSyncExit: (effect) => slot.current.runtime.runSyncExit(effect),
     disposeEffect,
@@ -96,7 +116,7 @@ export const make = <R, E>(name: string, layer: Layer.Layer<R, E>): ManagedRunti
     return handleOf(created)
   }
   // In production, another evaluation is another bundle of the same code.
-  const isReusable = process.env.NODE_ENV === "production" && !slot.current.isDisposed
+  const isReusable = isProduction() && !slot.current.isDisposed
   if (!isReusable) slot.current = new Generation(layer, slot.current)
   return handleOf(slot)
 }

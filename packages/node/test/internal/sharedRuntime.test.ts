@@ -64,6 +64,26 @@ it("replaces a runtime that failed to start", async () => {
   assert.strictEqual(await moduleOf("failed").evaluate(2).runPromise(version), 2)
 })
 
+it.each([["development", 2], ["production", "in use"]])(
+  "handles calls after a failed start in %s",
+  async (mode, result) => {
+    vi.stubEnv("NODE_ENV", mode)
+    let starts = 0
+    const start = Effect.suspend(() => ++starts === 1 ? Effect.fail("in use") : Effect.succeed(starts))
+    const runtime = RaftNode.runtime(`retry in ${mode}`, Layer.effect(Version, start))
+    const call = () => runtime.runPromise(version).catch(String)
+    assert.strictEqual(await call(), "in use")
+    assert.deepStrictEqual(await Promise.all([call(), call()]), [result, result])
+  }
+)
+
+it("logs the failed start of a replacement for which no call waits", async () => {
+  using log = vi.spyOn(console, "log").mockImplementation(() => {})
+  await moduleOf("unattended").evaluate(1).context()
+  RaftNode.runtime("unattended", Layer.effect(Version, Effect.fail("a typo")))
+  await vi.waitFor(() => assert.include(log.mock.calls.join(), "a typo"))
+})
+
 it("reuses the first runtime in production, until it is disposed", async () => {
   vi.stubEnv("NODE_ENV", "production")
   const { evaluate } = moduleOf("production")
