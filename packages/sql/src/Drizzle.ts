@@ -57,17 +57,20 @@ export const migrate = (
 const exactNumber = (value: unknown): number => {
   const number = Number(value)
   if (Number.isSafeInteger(number) || !Number.isInteger(number)) return number
-  throw new RangeError("an integer() column has a value of 2^53 or more. Declare it as numeric({ mode: \"bigint\" })")
+  throw new RangeError("a column of numbers has a value of 2^53 or more. Declare it as numeric({ mode: \"bigint\" })")
 }
 
 /**
- * Makes an `integer()` column fail on a value of 2^53 or more, which the driver's own codecs round. Pass
- * `codecs: Drizzle.withoutRounding(effectSQLiteNodeCodecs)` to `makeWithDefaults`.
+ * Makes an `integer()` or `numeric({ mode: "number" })` column fail on a value of 2^53 or more, which the driver's own
+ * codecs round. Pass `codecs: Drizzle.withoutRounding(effectSQLiteNodeCodecs)` to `makeWithDefaults`.
  *
  * @category combinators
  * @since 0.7.0
  */
-export const withoutRounding = <Codecs extends { readonly integer?: object | undefined }>(codecs: Codecs): Codecs => ({
+export const withoutRounding = <
+  Codecs extends { readonly [Type in "integer" | "numeric:number"]?: object | undefined }
+>(codecs: Codecs): Codecs => ({
   ...codecs,
-  integer: { ...codecs.integer, normalize: exactNumber, normalizeInJson: exactNumber }
+  integer: { ...codecs.integer, normalize: exactNumber, normalizeInJson: exactNumber },
+  "numeric:number": { ...codecs["numeric:number"], normalize: exactNumber, normalizeInJson: exactNumber }
 })

@@ -61,7 +61,7 @@ export type Transaction<Schema extends Record<string, unknown> = Record<string, 
  *
  * Like `withTransaction`, its `transaction(callback)` is serializable, and runs the callback again after a conflict.
  * Only queries on the callback's argument belong to the transaction. Other writes in the callback commit on their own,
- * and a retry that would repeat them gets an error.
+ * and a retry that would repeat one gets its earlier result or an error.
  *
  * @category constructors
  * @since 0.6.0

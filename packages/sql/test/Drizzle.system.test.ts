@@ -121,6 +121,8 @@ describe.each(backends)("Drizzle on %s", (_, backend) => {
       expect(yield* db.insert(posts).values({ author: 1 })).toEqual({ changes: 1, lastInsertRowid: id + 1n })
       expect(inspect(yield* Effect.exit(db.select().from(posts)), { depth: 9 })).toContain("2^53")
       expect(inspect(yield* Effect.exit(related), { depth: 9 })).toContain("2^53")
+      const asNumber = sqliteTable("posts", { id: numeric({ mode: "number" }) })
+      expect(inspect(yield* Effect.exit(db.select().from(asNumber)), { depth: 9 })).toContain("2^53")
       const declared = sqliteTable("posts", { id: numeric({ mode: "bigint" }) })
       expect(yield* db.select().from(declared)).toEqual([{ id }, { id: id + 1n }])
     }))

@@ -2,6 +2,7 @@
 import * as Drizzle from "@effect-raft/sql/DrizzlePromise"
 import { describe, expect, it } from "@effect/vitest"
 import { eq, sql, TransactionRollbackError } from "drizzle-orm"
+import { numeric, sqliteTable } from "drizzle-orm/sqlite-core"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { SqlClient } from "effect/sql"
@@ -73,6 +74,20 @@ describe.each(backends)("stable Drizzle on %s", (_, backend) => {
     const user = { id, name, posts: [{ id, author: { id, name } }] }
     expect(await Promise.all(queries)).toMatchObject([user, [user]])
     expect(await db.batch(queries)).toMatchObject([user, [user]])
+  })
+
+  test("rejects a 64-bit integer that a decoder rounds", async (db) => {
+    const id = 2n ** 62n + 1n
+    const rounded = sql`${id}`.mapWith(Number).as("rounded")
+    const plain = db.select({ rounded }).from(users)
+    await db.run(`UPDATE users SET balance = ${id}`)
+    const schema = { users: sqliteTable("users", { balance: numeric({ mode: "number" }) }) }
+    const other = await db.transaction((tx) => Drizzle.runEffect(tx, Drizzle.make({ schema })))
+    for (
+      const run of [() => plain.all(), () => plain.get(), () => db.batch([plain]), () => other.query.users.findMany()]
+    ) {
+      await expect(run()).rejects.toThrow(`integer ${id}`)
+    }
   })
 
   test("keeps joined columns of the same name apart, and loads relations", async (db) => {

@@ -9,6 +9,7 @@ import * as Reactivity from "effect/reactivity/Reactivity"
 import { SqlClient, type SqlError, Statement } from "effect/sql"
 import type { Connection } from "effect/sql/SqlConnection"
 import * as ConflictRetry from "../transactions/conflictRetry.ts"
+import * as OutsideWrites from "../transactions/outsideWrites.ts"
 import { currentOverride } from "../workers/statementTimeout.ts"
 import { type Backend, catchUpIfBehind, optimisticRead, Transaction } from "./backend.ts"
 import { ClientTransaction } from "./clientTransaction.ts"
@@ -131,7 +132,7 @@ const nested = <A, E, R>(transaction: Effect.Effect<A, E, R>): Effect.Effect<A, 
 
 export const make = Effect.fnUntraced(function*(backend: Backend, options: Options) {
   const { transformQueryNames, transformResultNames } = options
-  const makeRequests = yield* EncodeRequest.make
+  const makeRequests = OutsideWrites.observingReads(yield* EncodeRequest.make)
   const transactions = new WeakMap<Connection, Required<Pick<ConflictRetry.Attempt, "restore" | "transaction">>>()
   const inTransaction = <E>(connection: Connection, use: (current: ClientTransaction) => Effect.Effect<void, E>) => {
     const current = transactions.get(connection)

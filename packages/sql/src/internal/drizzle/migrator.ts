@@ -6,7 +6,7 @@ import { withPurpose } from "../client/sqlClient.ts"
 import { quote } from "../database/catalog.ts"
 import { fromJournal, fromSubfolders, type MigrationFile } from "./migrationFiles.ts"
 import { type Applied, plan } from "./migrationPlan.ts"
-import { stringsOf } from "./migrationScript.ts"
+import { changesOf, stringsOf } from "./migrationScript.ts"
 
 /** The location of the migration files, and of the record of those applied. */
 export interface MigrationOptions {
@@ -75,6 +75,21 @@ const squashAdvice = (records: ReadonlyArray<Applied>): string =>
 const isAlreadyThere = ({ cause }: { readonly cause?: unknown }): boolean =>
   SqlError.isSqlError(cause) && /already exists|duplicate column name/.test(cause.message)
 
+/** Whether the database has each table and column that `files` add, unless the journal removes it afterwards. */
+const hasAdditions = Effect.fnUntraced(function*(files: Files, journal: Files) {
+  const changes = journal.flatMap((file) => changesOf(file.text).map((change) => ({ ...change, file })))
+  for (const [at, { column, file, isAdded, table }] of changes.entries()) {
+    if (!isAdded || !files.includes(file)) continue
+    const isRemoved = changes.slice(at).some((later) =>
+      !later.isAdded && later.table === table && (later.column ?? column) === column
+    )
+    if (isRemoved) continue
+    const names = yield* query("SELECT name FROM pragma_table_xinfo(?)", table)
+    if (!names.some(([name]) => column === undefined || String(name).toLowerCase() === column)) return false
+  }
+  return true
+})
+
 /** Migrates from a folder of stable Drizzle. */
 export const migrateJournal = Effect.fnUntraced(function*(options: MigrationOptions) {
   const table = quote(options.migrationsTable ?? defaultTable)
@@ -97,7 +112,10 @@ export const migrateJournal = Effect.fnUntraced(function*(options: MigrationOpti
       else if (verdict === "covered") covered.push(...files)
       else if (verdict === "late") {
         yield* withPurpose("ordinary", applyAll(files, `It is older than an applied migration. ${regenerate}`)).pipe(
-          Effect.catchIf(isAlreadyThere, () => Effect.sync(() => covered.push(...files)))
+          Effect.catchIf(isAlreadyThere, (error) => Effect.gen(function*() {
+            if (!(yield* hasAdditions(files, journal))) return yield* error
+            covered.push(...files)
+          }))
         )
       } else return yield* badState(`${pathsOf(files)} ${refusals[verdict].trim()}`)
     }

@@ -1,5 +1,6 @@
 /** Keeps large integers exact in relational queries, whose nested rows Drizzle would pass to `JSON.parse`. */
 import { mayHoldLargeInteger, parseExactly } from "../client/largeIntegers.ts"
+import { unrounded } from "./rounding.ts"
 
 type Mapper = (rows: Array<Array<unknown>>, mapColumnValue?: (value: unknown) => unknown) => unknown
 
@@ -16,5 +17,11 @@ export const withExactIntegers = (mapper: Mapper): Mapper => (rows) => {
     texts.set(parsed, value)
     return parsed
   }
-  return mapper(rows.map((row) => row.map(parse)), (value) => texts.get(value) ?? value)
+  const columns: Array<unknown> = []
+  const decoded = mapper(rows.map((row) => row.map(parse)), (value) => {
+    const column = texts.get(value) ?? value
+    columns.push(column)
+    return column
+  })
+  return unrounded(columns, decoded)
 }

@@ -14,6 +14,7 @@ import type { Services } from "../client/promiseServices.ts"
 import { withPurpose } from "../client/sqlClient.ts"
 import * as OutsideWrites from "../transactions/outsideWrites.ts"
 import { withExactIntegers } from "./relations.ts"
+import { unrounded } from "./rounding.ts"
 import { execute } from "./statements.ts"
 
 /** The result of `run`. */
@@ -59,7 +60,20 @@ export class Session<Schema extends Record<string, unknown>, Tables extends Tabl
   prepareQuery(...args: Parameters<SQLiteRemoteSession<Schema, Tables>["prepareQuery"]>) {
     const [query, fields, method, isArrayMode, mapper, ...rest] = args
     const proxy = this.#proxy(fields === undefined && mapper === undefined)
-    return proxy.prepareQuery(query, fields, method, isArrayMode, mapper && withExactIntegers(mapper), ...rest)
+    const prepared = proxy.prepareQuery(
+      query,
+      fields,
+      method,
+      isArrayMode,
+      mapper && withExactIntegers(mapper),
+      ...rest
+    )
+    if (fields === undefined) return prepared
+    for (const name of ["mapAllResult", "mapGetResult"] as const) {
+      const decode = prepared[name].bind(prepared)
+      prepared[name] = (rows, isFromBatch) => unrounded(rows, decode(rows, isFromBatch))
+    }
+    return prepared
   }
 
   /** An exception of the callback becomes a defect, which `runPromise` rethrows. */

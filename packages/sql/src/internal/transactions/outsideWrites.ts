@@ -1,32 +1,53 @@
 /**
  * Keeps the retry of an ORM's transaction from repeating a write that its callback made outside the transaction, as on
- * `db` instead of `tx`. Such a write commits on its own, so only one attempt may make any. Promises carry no services,
- * so the attempt travels in an `AsyncLocalStorage`, which Effect preserves for each fiber.
+ * `db` instead of `tx`. See `docs/internals/decisions/orms.md`. Promises carry no services, so the attempt travels in
+ * an `AsyncLocalStorage`, which Effect preserves for each fiber.
  */
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type { SqlError } from "effect/sql"
 import { AsyncLocalStorage } from "node:async_hooks"
+import { isDeepStrictEqual } from "node:util"
+import type { MakeRequests } from "../client/encodeRequest.ts"
 import * as Errors from "../client/errors.ts"
 import { mayHaveHappened } from "../client/writeOutcome.ts"
+import { kindOf } from "../parsing/statementKind.ts"
+import { changedTableOf, isIdempotent, mentions, overwrites } from "../parsing/writeShape.ts"
+import type { Request, ResultSet } from "../protocol/statement.ts"
+
+type Commit = Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError>
+
+/** The caller of a transaction has seen its results before the commit, so it cannot be given earlier ones. */
+type Origin = "autocommit" | "transaction"
+
+interface Write {
+  readonly statements: ReadonlyArray<Pick<Request, "bigints" | "form" | "params" | "sql">>
+  readonly tables: ReadonlyArray<string>
+  /** Awaits the result. Undefined once a retry has changed one of the tables. */
+  result: Commit | undefined
+}
 
 interface Attempt {
-  /** `writes` counts the outside writes of all attempts that may have happened. */
-  readonly transaction: { writes: number }
-  readonly mayWrite: boolean
+  /** The outside writes of all attempts that may have happened. */
+  readonly writes: Set<Write>
+  /** Those of earlier attempts whose results this attempt has not reused. */
+  readonly earlier: Set<Write>
+  /** The queries of this attempt, inside and outside the transaction. */
+  readonly reads: Set<string>
   /** Work that outlives the callback, such as a timer, is not restricted. */
   isRunning: boolean
 }
 
-/** The attempts whose callbacks enclose the current code. */
+/** The attempts whose callbacks enclose the current code, outermost first. */
 const enclosing = new AsyncLocalStorage<ReadonlyArray<Attempt>>()
 
 const running = () => enclosing.getStore()?.filter(({ isRunning }) => isRunning) ?? []
 
 /** Wraps the callback of one transaction. Each call of the result is an attempt. */
 export const track = <Handle, A>(callback: (handle: Handle) => Promise<A>): (handle: Handle) => Promise<A> => {
-  const transaction = { writes: 0 }
+  const writes = new Set<Write>()
   return async (handle) => {
-    const attempt: Attempt = { transaction, mayWrite: transaction.writes === 0, isRunning: true }
+    const attempt: Attempt = { writes, earlier: new Set(writes), reads: new Set(), isRunning: true }
     try {
       // Await inside the storage, because a returned query builder starts only when it is awaited.
       return await enclosing.run([...running(), attempt], async () => await callback(handle))
@@ -36,17 +57,50 @@ export const track = <Handle, A>(callback: (handle: Handle) => Promise<A>): (han
   }
 }
 
+/** Records each query in the attempts that enclose it. */
+export const observingReads = (makeRequests: MakeRequests): MakeRequests => (sql, params, form, transaction) => {
+  for (const { reads } of running()) if (kindOf(sql) === "read") reads.add(sql)
+  return makeRequests(sql, params, form, transaction)
+}
+
 const repeated = "a transaction's callback wrote outside the transaction, and now runs again after a conflict. " +
   "The earlier write is not undone, and this one is rejected. Write through the callback's argument (tx, not db), " +
   "or move the write out of the callback"
 
-/** Runs a commit, unless an earlier attempt of an enclosing callback has already committed something. */
-export const guard = <A>(commit: () => Effect.Effect<A, SqlError.SqlError>): Effect.Effect<A, SqlError.SqlError> =>
+const recorded = ({ writes }: Attempt, description: Omit<Write, "result">, commit: Commit): Commit => {
+  const outcome = Deferred.makeUnsafe<ReadonlyArray<ResultSet>, SqlError.SqlError>()
+  const write = { ...description, result: Deferred.await(outcome) }
+  writes.add(write)
+  return commit.pipe(
+    Effect.tapError((error) => Effect.sync(() => mayHaveHappened(error) || writes.delete(write))),
+    Effect.onInterrupt(() => Deferred.complete(outcome, Errors.invalid(repeated))),
+    Effect.onExit((exit) => Deferred.done(outcome, exit))
+  )
+}
+
+const once = (attempt: Attempt, origin: Origin, steps: ReadonlyArray<Request>, commit: Commit): Commit =>
   Effect.suspend(() => {
-    const attempts = running()
-    if (attempts.length === 0) return commit()
-    if (attempts.some(({ mayWrite }) => !mayWrite)) return Errors.invalid(repeated)
-    const count = (change: number) => attempts.forEach(({ transaction }) => transaction.writes += change)
-    count(1)
-    return Effect.tapError(commit(), (error) => mayHaveHappened(error) ? Effect.void : Effect.sync(() => count(-1)))
+    const statements = steps.map(({ bigints, form, params, sql }) => ({ bigints, form, params, sql }))
+    const texts = steps.map(({ sql }) => sql).filter((sql) => kindOf(sql) !== "read" && kindOf(sql) !== "savepoint")
+    const tables = [...new Set(texts.map((sql) => changedTableOf(sql) ?? "sqlite_schema"))]
+    const earlier = [...attempt.earlier].filter((write) =>
+      attempt.writes.has(write) && write.tables.some((table) => tables.includes(table))
+    )
+    if (earlier.length === 0) return recorded(attempt, { statements, tables }, commit)
+    const same = earlier.find((write) => isDeepStrictEqual(write.statements, statements))
+    const hasRead = [...attempt.reads].some((sql) => tables.some((table) => mentions(sql, table)))
+    const isHarmless = same === undefined ? !hasRead && texts.every(overwrites) : texts.every(isIdempotent)
+    if (same?.result !== undefined && origin === "autocommit" && (isHarmless || !hasRead)) {
+      attempt.earlier.delete(same)
+      return same.result
+    }
+    if (!isHarmless) return Errors.invalid(repeated)
+    for (const write of earlier) write.result = undefined
+    return recorded(attempt, { statements, tables }, commit)
   })
+
+/** Runs a commit, unless it would repeat a write of an earlier attempt of an enclosing callback. */
+export const guard = (origin: Origin, steps: ReadonlyArray<Request>, commit: () => Commit): Commit =>
+  Effect.suspend(() =>
+    running().reduce((inner, attempt) => once(attempt, origin, steps, inner), Effect.suspend(commit))
+  )

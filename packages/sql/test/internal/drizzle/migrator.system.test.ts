@@ -51,6 +51,18 @@ const failures: ReadonlyArray<readonly [name: string, before: Files, after: File
   ["an error", [base], [base, a, [30, "DROP TABLE typo"]], /step2.sql failed.*no such table: typo/],
   ["a lone ROLLBACK", [base], [base, [20, add("a"), "ROLLBACK", "BEGIN"]], /step1.sql failed/],
   ["a late rebuild", [base, b], [base, [20, "DROP TABLE log", create], b], /step1.sql was never applied/],
+  [
+    "a partial repair",
+    [base, repair],
+    [base, [20, "CREATE TABLE t (n)"], [30, "CREATE TABLE u (n)"], repair],
+    /step1.sql failed/
+  ],
+  [
+    "a column that two branches add",
+    [base, b],
+    [base, b, [20, "ALTER TABLE log ADD step", "ALTER TABLE log ADD COLUMN more"]],
+    /step2.sql failed/
+  ],
   ["a removed file's text", [base, a, b], [base, [40, add("a")]], /step1.sql has the text/],
   ["a squash with a new time", [base, a], [[40, "CREATE TABLE log (step)"]], /step0.sql.*`when`.* to 20/],
   ["a shadowed table", [base, a], [base, a, [30, "CREATE TEMP TABLE IF NOT EXISTS log (n)"]], /step2.sql.*exists/],

@@ -1,0 +1,32 @@
+/** Tells from a statement's text which table it changes, and what a second execution would do. It ignores triggers. */
+import { tokensOf, unquoted } from "./scanner.ts"
+
+/** The statement's words, with `x` for each string or quoted name. */
+const outlineOf = (sql: string): string => tokensOf(sql).map(({ word }) => /^['"`[]/.test(word) ? "x" : word).join(" ")
+
+/** The lowercased table of an `INSERT`, `UPDATE` or `DELETE`. */
+export const changedTableOf = (sql: string): string | undefined => {
+  const prefix = /^.*?\b(?:into|update(?: or \w+)?|delete from) (?:\S+ \. )?/.exec(outlineOf(sql))?.[0]
+  return prefix === undefined ? undefined : unquoted(tokensOf(sql)[prefix.split(" ").length - 1])
+}
+
+export const mentions = (sql: string, table: string): boolean => tokensOf(sql).some((each) => unquoted(each) === table)
+
+/** A subquery or a limit may choose other rows each time. */
+const choosesRows = / (?:select|limit) /
+
+const plainAssignments = / set(?: \S+ = (?:(?:excluded|x) \. )?\S+(?: ,)?)+(?: where | returning | ;|$)/
+
+/** Whether it is an `UPDATE` or an upsert that computes none of its values. */
+export const overwrites = (sql: string): boolean => {
+  const outline = outlineOf(sql)
+  return plainAssignments.test(outline) && !choosesRows.test(outline)
+}
+
+const ensuresState = /^(?:delete|replace|insert or (?:ignore|replace)) | do nothing\b| if (?:not )?exists /
+
+/** Whether a second execution with the same parameters adds nothing to the first. */
+export const isIdempotent = (sql: string): boolean => {
+  const outline = outlineOf(sql)
+  return overwrites(sql) || ensuresState.test(outline) && !choosesRows.test(outline)
+}
