@@ -1,8 +1,13 @@
 /** Tells from a statement's text which table it changes, and what a second execution would do. It ignores triggers. */
 import { tokensOf, unquoted } from "./scanner.ts"
 
-/** The statement's words, with `x` for each string or quoted name. */
-const outlineOf = (sql: string): string => tokensOf(sql).map(({ word }) => /^['"`[]/.test(word) ? "x" : word).join(" ")
+/** The statement's words, with `?` for each string and `x` for each quoted name other than `excluded`. */
+const outlineOf = (sql: string): string =>
+  tokensOf(sql).map((token) => {
+    if (token.word.startsWith("'")) return "?"
+    if (!/^["`[]/.test(token.word)) return token.word
+    return unquoted(token) === "excluded" ? "excluded" : "x"
+  }).join(" ")
 
 /** The lowercased table of an `INSERT`, `UPDATE` or `DELETE`. */
 export const changedTableOf = (sql: string): string | undefined => {
@@ -15,7 +20,12 @@ export const mentions = (sql: string, table: string): boolean => tokensOf(sql).s
 /** A subquery or a limit may choose other rows each time. */
 const choosesRows = / (?:select|limit) /
 
-const plainAssignments = / set(?: \S+ = (?:(?:excluded|x) \. )?\S+(?: ,)?)+(?: where | returning | ;|$)/
+/** A value that does not depend on the stored row. */
+const given = /[?:@$]\S*|(?:- )?\d\w*(?: \. \d+)?|null|true|false|current_(?:date|time|timestamp)|excluded \. \S+/
+
+const plainAssignments = new RegExp(String.raw` set(?: \S+ = (?:${given.source})(?: ,)?)+(?: where | returning | ;|$)`)
+
+export const deletes = (sql: string): boolean => /\bdelete from /.test(outlineOf(sql))
 
 /** Whether it is an `UPDATE` or an upsert that computes none of its values. */
 export const overwrites = (sql: string): boolean => {

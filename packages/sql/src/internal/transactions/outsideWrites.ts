@@ -12,7 +12,7 @@ import type { MakeRequests } from "../client/encodeRequest.ts"
 import * as Errors from "../client/errors.ts"
 import { mayHaveHappened } from "../client/writeOutcome.ts"
 import { kindOf } from "../parsing/statementKind.ts"
-import { changedTableOf, isIdempotent, mentions, overwrites } from "../parsing/writeShape.ts"
+import { changedTableOf, deletes, isIdempotent, mentions, overwrites } from "../parsing/writeShape.ts"
 import type { Request, ResultSet } from "../protocol/statement.ts"
 
 type Commit = Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError>
@@ -23,7 +23,7 @@ type Origin = "autocommit" | "transaction"
 interface Write {
   readonly statements: ReadonlyArray<Pick<Request, "bigints" | "form" | "params" | "sql">>
   readonly tables: ReadonlyArray<string>
-  /** Awaits the result. Undefined once a retry has changed one of the tables. */
+  /** Awaits the result. Undefined once a later write may have undone this one. */
   result: Commit | undefined
 }
 
@@ -43,10 +43,25 @@ const enclosing = new AsyncLocalStorage<ReadonlyArray<Attempt>>()
 
 const running = () => enclosing.getStore()?.filter(({ isRunning }) => isRunning) ?? []
 
+/** Drops the result of each write that a later one may have undone, such as a lock that was taken and released. */
+const forgetUndone = (writes: ReadonlySet<Write>): void => {
+  const [deleted, overwritten] = [new Set<string>(), new Set<string>()]
+  for (const write of [...writes].toReversed()) {
+    const texts = write.statements.map(({ sql }) => sql)
+    const [isDeletion, isOverwrite] = [texts.some(deletes), texts.some(overwrites)]
+    for (const table of write.tables) {
+      if (!isDeletion && deleted.has(table) || isOverwrite && overwritten.has(table)) write.result = undefined
+      if (isDeletion) deleted.add(table)
+      if (isOverwrite) overwritten.add(table)
+    }
+  }
+}
+
 /** Wraps the callback of one transaction. Each call of the result is an attempt. */
 export const track = <Handle, A>(callback: (handle: Handle) => Promise<A>): (handle: Handle) => Promise<A> => {
   const writes = new Set<Write>()
   return async (handle) => {
+    if (writes.size > 0) forgetUndone(writes)
     const attempt: Attempt = { writes, earlier: new Set(writes), reads: new Set(), isRunning: true }
     try {
       // Await inside the storage, because a returned query builder starts only when it is awaited.

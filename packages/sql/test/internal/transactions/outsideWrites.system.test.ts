@@ -103,6 +103,16 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
     expect(await drizzle.values("SELECT n FROM log")).toEqual([[1]])
   })
 
+  test("does not reuse the result of a write that a later one has undone", async ({ contended, drizzle }) => {
+    for (const undo of ["UPDATE log SET n = 2", "DELETE FROM log"]) {
+      await contended(async (attempt) => {
+        await drizzle.run("INSERT INTO log (rowid, n) VALUES (1, 1) ON CONFLICT DO UPDATE SET n = 1")
+        if (attempt < 3) await drizzle.run(undo)
+      })
+      expect(await drizzle.values("SELECT n FROM log")).toEqual([[1]])
+    }
+  })
+
   test("accepts an idempotent write that causes the retry", async ({ drizzle, transactions: [transaction] }) => {
     const ensure = (id: number) => `INSERT OR IGNORE INTO log (rowid, n) VALUES (${id}, 0)`
     const afterReading = (write: () => Promise<unknown>) =>
