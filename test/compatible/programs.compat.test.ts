@@ -25,15 +25,24 @@ const neverCompiled = ["backups-1.ts", "membership-1.ts", "snapshots-1.ts", "sql
 const node = async (cwd: string, ...args: ReadonlyArray<string>): Promise<string> =>
   (await promisify(execFile)(process.execPath, args, { cwd, env: environment, timeout: 240_000 })).stdout
 
+/** Warnings that are new in 0.7.0, about what a snippet does on purpose. */
+const newWarnings = /^.* WARN .*(?:n1 was removed from the cluster|replays app\/Shop differently).*\n/gm
+
 /** Normalizes output: current nodes log more events, and on a busy machine the first election may take more terms. */
-const comparable = (text: string): string => withoutRoutine(text).replace(/\bterm \d+/g, "term 1")
+const comparable = (text: string): string =>
+  withoutRoutine(text).replace(newWarnings, "").replace(/\bterm \d+/g, "term 1")
 
 /** Documented output that has changed on purpose, with what is printed now. */
 const changedOutput = new Map([
   // A snapshot also records the capabilities that the cluster has agreed on.
   ["backed up counters: 1 byte", "backed up counters: 318 byte"],
-  // A clean shutdown saves a checkpoint.
-  ["[ 'n1.db', 'n1.db-lock' ]", "[ 'n1.db', 'n1.db-checkpoint-a.state', 'n1.db-lock' ]"],
+  // A sole node saves its checkpoints in two files, in turn.
+  [
+    "[ 'n1.db', 'n1.db-lock' ]",
+    "[\n  'n1.db',\n  'n1.db-checkpoint-a.state',\n  'n1.db-checkpoint-b.state',\n  'n1.db-lock'\n]"
+  ],
+  // A new field starts at its migrated value. Before 0.7.0, it did so only if a snapshot covered the first order.
+  ["{ cents: 550, orders: 2 }", "{ cents: 550, orders: 1 }"],
   // Reworded messages.
   [
     "electionTimeout is 500, but must be at least twice heartbeatInterval (400), or one late heartbeat ends a term",
