@@ -1,12 +1,13 @@
 /** Sends the receipts that version 0.5.0 left in its outbox and its queue. A new application needs none of this. */
 import * as Stores from "@effect-raft/stores"
 import { Effect, Layer, Schedule, Stream } from "effect"
-import { Locks } from "effect-raft"
+import { Locks, ReplicatedCron } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
 import * as Receipts from "./Receipts.ts"
 
-export const services = [Locks.layer, ...Stores.services] as const
+/** Until it is finalized, a cluster of 0.5.0 runs cron only if cron is listed. */
+export const services = [Locks.layer, ...Stores.services, ReplicatedCron.layer] as const
 
 const drainOutbox = SqlClient.SqlClient.use((sql) => {
   const move = (id: number) =>
