@@ -100,10 +100,8 @@ export class Router {
 
   /** Returns one reply or placeholder for each command, up to the first one that this version does not support. */
   apply(commands: PackedCommands, applyTyped: ApplyPacked | undefined): Effect.Effect<ReadonlyArray<unknown>> {
-    let typed = 0
-    while (typed < commands.length && TypedCommands.isTypedAt(commands, typed)) typed++
     // Optimization: if all commands belong to typed services, apply the batch without splitting it by owner.
-    if (typed === commands.length && applyTyped !== undefined) return this.#applyTyped(commands, applyTyped)
+    if (applyTyped !== undefined && TypedCommands.areAllTyped(commands)) return this.#applyTyped(commands, applyTyped)
     const owners = this.#ownersOf(commands)
     const offsets = owners.flatMap((owner, i) => owner === "typed" ? [i] : [])
     const ofTyped = offsets.length === 0 || applyTyped === undefined

@@ -116,4 +116,24 @@ describe("the error message", () => {
       assert.strictEqual(log.lines.length, 4, "only three calls of each handler are checked")
     }).pipe(Effect.provide(log.layer))
   })
+
+  it.effect.each([[2, 1], [10_000, 0]] as const)(
+    "for a mutation beside another service, which is checked only in a small state: %i items",
+    ([length, warnings]) => {
+      const Stack = Replicated.Service()("app/Stack", {
+        state: Schema.mutable(Schema.Array(Schema.Int)),
+        commands: {},
+        queries: { Pop: Replicated.query({ success: Schema.Any }) }
+      })
+      const { machine } = Replicated.describe([
+        Stack.toLayer(Array.from({ length }, () => 0), { Pop: (stack) => stack.pop() }),
+        Shop.toLayer(shopWith(1), { Price: (now) => [now, undefined] })
+      ])
+      const log = logged()
+      return Effect.gen(function*() {
+        yield* (yield* machine).read({ tag: "Pop", payload: {} }, 0)
+        assert.lengthOf(log.lines.filter((line) => line.includes("Stack.Pop mutated")), warnings)
+      }).pipe(Effect.provide(log.layer))
+    }
+  )
 })

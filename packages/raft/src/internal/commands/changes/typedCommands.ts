@@ -19,8 +19,13 @@ const padding = [0x09, 0x0a, 0x0d, 0x20, 0xef, 0xbb, 0xbf]
 export const isTypedInLog = (command: Uint8Array): boolean =>
   command.find((byte) => !padding.includes(byte)) === bracket
 
-export const isTypedAt = (commands: PackedCommands, i: number): boolean =>
+const isTypedAt = (commands: PackedCommands, i: number): boolean =>
   commands.bytes[commands.startOf(i)] === bracket && commands.startOf(i) < commands.endOf(i)
+
+export const areAllTyped = (commands: PackedCommands): boolean => {
+  for (let i = 0; i < commands.length; i++) if (!isTypedAt(commands, i)) return false
+  return true
+}
 
 /** The offsets of the typed commands. */
 export const offsetsIn = (commands: PackedCommands): ReadonlyArray<number> => {
@@ -37,9 +42,9 @@ export const pick = (commands: PackedCommands, offsets: ReadonlyArray<number>): 
 
 /** Removes the commands of parts from a batch, so that they take no capacity in the change buffer. */
 export const only = (batch: AppliedEntries): AppliedEntries => {
+  if (areAllTyped(batch.commands)) return batch
   const { due, first, last, runs } = batch
   const offsets = offsetsIn(batch.commands)
-  if (offsets.length === batch.commands.length) return batch
   const commands = pick(batch.commands, offsets)
   const replies = offsets.map((i) => batch.replies[i])
   return { first, last, runs, due, commands, replies, bytes: commands.bytes.length }

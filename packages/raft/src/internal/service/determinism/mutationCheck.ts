@@ -15,11 +15,13 @@ const maxLength = 8 * 1024
 
 export class MutationCheck {
   private readonly encode: (state: unknown) => Iterable<Uint8Array>
+  private readonly contentsOf: (state: unknown) => unknown
   private readonly watched = new Map<string, number>()
 
-  /** `encode` must be deterministic. */
-  constructor(encode: (state: unknown) => Iterable<Uint8Array>) {
+  /** `encode` must be deterministic. `contentsOf` returns the data in a state, to estimate its size. */
+  constructor(encode: (state: unknown) => Iterable<Uint8Array>, contentsOf = (state: unknown) => state) {
     this.encode = encode
+    this.contentsOf = contentsOf
   }
 
   /**
@@ -30,7 +32,7 @@ export class MutationCheck {
     const count = this.watched.get(name) ?? 0
     if (count >= checkedCalls) return undefined
     this.watched.set(name, count + 1)
-    if (StreamingEncoder.lengthOf(state, maxLength) >= maxLength) return undefined
+    if (StreamingEncoder.lengthOf(this.contentsOf(state), maxLength) >= maxLength) return undefined
     const before = this.serialize(state)
     return () => this.serialize(state) !== before
   }
