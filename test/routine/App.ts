@@ -2,12 +2,11 @@
  * An HTTP application on one member, with an ORM, a typed service, locks, two queues and a cron job. It runs on
  * 0.6.0 and later, and retries no request. Its argument is its `Settings`.
  */
+import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import * as Kysely from "@effect-raft/sql/Kysely"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
-import { FileStorage } from "@effect-raft/storage"
 import * as Stores from "@effect-raft/stores"
-import { TcpTransport } from "@effect-raft/transport"
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Cause, Clock, Cron, DateTime, type Duration, Effect, Fiber, Layer, Random, Schedule, Schema } from "effect"
@@ -17,7 +16,6 @@ import { HttpRouter, HttpServerResponse } from "effect/http"
 import { PersistedQueue } from "effect/persistence"
 import { appendFileSync } from "node:fs"
 import { createServer } from "node:http"
-import { join } from "node:path"
 import type { Entry } from "./Runs.ts"
 
 export interface Settings {
@@ -65,18 +63,17 @@ const billing = isEdited
   ? Billing.toLayer([], { Charge: charge(105), All: (all) => all }, { previous: { Charge: charge(100) } })
   : Billing.toLayer([], { Charge: charge(100), All: (all) => all })
 
+/** In release 0.6.0, `RaftNode` does not add cron by itself. */
 const services = [
-  Sql.service({ file: join(directory, "app.db") }),
+  Sql.service(),
   billing,
-  Locks.layer,
   ...Stores.services,
   ReplicatedCron.layer
 ] as const
 
 const node = PersistedQueue.layer.pipe(
   Layer.provideMerge(Stores.layerStores({ lease: work.lease })),
-  Layer.provideMerge(Replicated.node(services, { id, cluster: "shop", endsProcess: true })),
-  Layer.provide([FileStorage.layer({ directory: join(directory, "raft") }), TcpTransport.layer({ listen })]),
+  Layer.provideMerge(RaftNode.layer(services, { id, cluster: "shop", directory, listen })),
   Layer.provide(RaftConfig.layer(config))
 )
 
@@ -123,9 +120,8 @@ const cronJobOf = (db: Database) =>
     }
   })
 
-/** Starts the background work when the member is ready, and returns the queue of `SqlQueue`. */
+/** Starts the background work, and returns the queue of `SqlQueue`. */
 const startWork = Effect.fnUntraced(function*(db: Database, mails: Effect.Success<typeof makeQueue>) {
-  yield* Raft.ready
   const sqlMails = yield* Effect.provide(makeQueue, yield* Layer.build(SqlQueue.layer({ lockExpiration: work.lease })))
   yield* Layer.build(Layer.mergeAll(workersOf(db, mails), workersOf(db, sqlMails), cronJobOf(db)))
   return sqlMails
@@ -187,7 +183,8 @@ process.stdin.on("close", () => process.exit(1)).resume().unref()
 
 HttpRouter.serve(routes, { disableLogger: true }).pipe(
   // Only the balancer closes idle connections, so that no request meets a connection that is closing.
-  Layer.provide([node, NodeHttpServer.layer(() => createServer({ keepAliveTimeout: 0 }), { host: "127.0.0.1", port })]),
+  Layer.provide(NodeHttpServer.layer(() => createServer({ keepAliveTimeout: 0 }), { host: "127.0.0.1", port })),
+  Layer.provide(node),
   Layer.launch,
   Logging.provide(),
   NodeRuntime.runMain({ teardown: Raft.teardown })

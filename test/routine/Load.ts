@@ -2,9 +2,9 @@
  * Sends requests at a fixed rate during events, and checks for lost and doubled writes and repeated jobs after each.
  */
 import { Effect, Fiber, FiberSet, Schedule, Schema, type Scope } from "effect"
+import * as ProcessTree from "../ProcessTree.ts"
 import { until } from "./Balancer.ts"
 import type { Cluster } from "./Cluster.ts"
-import * as Memory from "./Memory.ts"
 import { faultsOf, type Row, stallsOf } from "./Report.ts"
 import * as Runs from "./Runs.ts"
 
@@ -15,8 +15,8 @@ export interface Options {
   readonly rate: number
   /** No request is sent while this many are in flight, so that a slow machine builds no endless backlog. */
   readonly maxInFlight: number
-  /** The time for which an event is still observed after its operation has returned. */
-  readonly pauseMillis: number
+  /** An event is observed until its operation has returned, and no member has done background work for this long. */
+  readonly quietMillis: number
   /** The time after which an operation counts as stalled. */
   readonly limitMillis: number
 }
@@ -58,6 +58,17 @@ const auditRuns = ({ lifetimes }: Cluster, rows: ReadonlyArray<Row>, row: Row, s
   row.repeated.push(...Runs.repeated(runs).filter((key) => !rows.some((each) => each.repeated.includes(key))))
 }
 
+/** Waits for snapshots, comparisons and archive copies, so that their effects count for the event that caused them. */
+const untilQuiet = ({ members }: Cluster, { limitMillis, quietMillis, rate }: Options) => {
+  // The requests read less than this, and a scan of the database reads more.
+  const quiet = { millis: quietMillis, maxBytesPerSecond: 1_000_000 + 100_000 * rate }
+  const pids = [...members.values()].map(({ pid }) => pid)
+  return Effect.timeoutOrElse(Effect.promise((signal) => ProcessTree.untilQuiet(pids, quiet, signal)), {
+    duration: limitMillis / 6,
+    orElse: () => Effect.logWarning("the background work has not ended, and may affect the next event")
+  })
+}
+
 /** Runs the events in order, up to the first whose operation fails. */
 export const during = Effect.fnUntraced(function*(cluster: Cluster, events: ReadonlyArray<Event>, options: Options) {
   const rows = events.map(([name]) => rowOf(name))
@@ -74,7 +85,9 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
 
   const sample = Effect.promise(async () => {
     const row = rows[position]!
-    for (const { pid } of cluster.members.values()) row.peakBytes = Math.max(row.peakBytes, await Memory.ofTree(pid))
+    for (const { pid } of cluster.members.values()) {
+      row.peakBytes = Math.max(row.peakBytes, await ProcessTree.memory([pid]))
+    }
   })
 
   const audit = Effect.fnUntraced(function*(row: Row, isLast: boolean) {
@@ -108,10 +121,10 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
   const sampler = yield* Effect.forkChild(Effect.repeat(sample, Schedule.spaced(500)))
   const finish = Effect.andThen(Fiber.interruptAll([load, sampler]), FiberSet.awaitEmpty(inFlight))
 
-  /** Waits for the pause, and for a new request of each kind. */
+  /** Waits for the background work, and for a new request of each kind. */
   const observe = Effect.suspend(() => {
     const wanted = sent + kinds.length
-    return Effect.andThen(Effect.sleep(options.pauseMillis), until(() => sent >= wanted))
+    return Effect.andThen(untilQuiet(cluster, options), until(() => sent >= wanted))
   })
 
   for (const [at, [name, operation]] of events.entries()) {

@@ -38,7 +38,7 @@ export const measure = (given: Partial<Record<keyof typeof Flags.Type | "json", 
       config: {},
       work: {},
       maxInFlight: 32,
-      pauseMillis: 3000,
+      quietMillis: 5000,
       limitMillis: 1_800_000
     }
     const { cluster, events } = yield* Routine.prepare(options)

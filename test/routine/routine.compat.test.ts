@@ -23,7 +23,7 @@ const optionsOf = (name: string, events: ReadonlyArray<Events.Name>): Routine.Op
   megabytes: 1,
   rate: 12,
   maxInFlight: 3,
-  pauseMillis: 0,
+  quietMillis: 500,
   limitMillis: 300_000
 })
 
