@@ -4,6 +4,7 @@
  *
  * A load generator reads one line per burst, `<work> <callers> <milliseconds>`, and responds with a `Load` as a JSON
  * line. A SQL load generator also responds to `count <query>`, with the query's result as `operations`.
+ * Those of effect-raft accept a rate, such as `20/s`, in place of the callers.
  */
 import * as CpuTime from "./CpuTime.ts"
 import type { Load } from "./nodes/Load.ts"
@@ -15,6 +16,8 @@ import type { Measured, Options } from "./Table.ts"
 export interface Stage {
   readonly work: string
   readonly callers: number
+  /** Starts this many calls per second instead, however many are in flight. */
+  readonly rate?: number
 }
 
 /** An unmeasured stage. It runs for at least `calls` calls and `seconds` seconds. */
@@ -49,6 +52,8 @@ export interface RunningSubject {
   readonly request: (line: string, work: string) => Promise<string>
   /** The processes whose CPU time is measured, including their children. */
   readonly processes: ReadonlyArray<number>
+  /** Takes further measurements, while the other subjects idle. */
+  readonly afterBursts?: () => Promise<Measured>
 }
 
 /** Starts a subject, and stops it after `body`. */
@@ -67,9 +72,14 @@ export const callers = <A>(
 /** `millis` is the burst's CPU time. `hottest` lists the most expensive functions when profiling. */
 type Burst = Load & { readonly hottest?: ReadonlyArray<string>; readonly millis: number }
 
-const burst = async ({ request, processes }: RunningSubject, { callers, work }: Stage, how: string): Promise<Burst> => {
+const burst = async (
+  { request, processes }: RunningSubject,
+  { callers, rate, work }: Stage,
+  how: string
+): Promise<Burst> => {
   const before = CpuTime.millis(processes)
-  const load: Load = JSON.parse(await request(`${work} ${callers} ${how}`, work))
+  const pace = rate === undefined ? callers : `${rate}/s`
+  const load: Load = JSON.parse(await request(`${work} ${pace} ${how}`, work))
   return { ...load, millis: CpuTime.millis(processes) - before }
 }
 
@@ -102,14 +112,17 @@ export const interleave = async (
     }
     for (const { bursts, totals } of all) totals.push(totalOf(stage, bursts.splice(0)))
   }
-  return all.map(({ totals }) => plan.figures(totals))
+  const figures: Array<Measured> = []
+  for (const { subject, totals } of all) figures.push([...plan.figures(totals), ...await subject.afterBursts?.() ?? []])
+  return figures
 }
 
 /** Prints a CPU profile of the load generator for each stage. Only for effect-raft processes. */
 export const profile = async ({ stages }: Plan, subject: RunningSubject): Promise<void> => {
   for (const stage of stages) {
     const { hottest = [] } = await burst(subject, stage, "2000 profile")
-    console.log([`\n${stage.work}, ${stage.callers} concurrent:`, ...hottest].join("\n"))
+    const pace = stage.rate === undefined ? `${stage.callers} concurrent` : `${stage.rate} per second`
+    console.log([`\n${stage.work}, ${pace}:`, ...hottest].join("\n"))
   }
 }
 

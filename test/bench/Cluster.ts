@@ -26,6 +26,8 @@ export const ids = ["1", "2", "3"]
 const stoppedBySignal = 130
 
 export class Cluster {
+  /** Holds the directory of each node, which is named by its ID. */
+  readonly folder: string
   readonly directories: ReadonlyArray<string>
   /** Comma-separated, as passed to the nodes. */
   readonly ports: string
@@ -36,13 +38,14 @@ export class Cluster {
   readonly #waiting = new Set<(failure: Error) => void>()
 
   constructor(folder: string, ports: string, launch: Launch) {
+    this.folder = folder
     this.directories = ids.map((id) => join(folder, id))
     this.ports = ports
     this.#launch = launch
   }
 
   start(id: string): void {
-    const directory = this.directories[ids.indexOf(id)] ?? ""
+    const directory = join(this.folder, id)
     mkdirSync(directory, { recursive: true })
     const program = Program.start(this.#launch([id, directory, this.ports]), (text) => {
       for (const listener of this.#listeners) listener({ id, text })
@@ -65,6 +68,13 @@ export class Cluster {
     const ready = this.nextLines(1, timeout)
     this.startAll()
     return (await ready)[0]?.id ?? ""
+  }
+
+  /** Starts nodes that each print a line when they are ready, and returns those lines. */
+  startAndAwait(nodes: ReadonlyArray<string>, milliseconds = timeout): Promise<ReadonlyArray<OutputLine>> {
+    const ready = this.nextLines(nodes.length, milliseconds, ({ id }) => nodes.includes(id))
+    for (const id of nodes) this.start(id)
+    return ready
   }
 
   /** Sends a burst request to a node and returns its response; see `Bursts.ts`. */
@@ -97,7 +107,7 @@ export class Cluster {
   }
 
   async stopAll(): Promise<void> {
-    await Promise.all(ids.map((id) => this.stop(id)))
+    await Promise.all([...this.#programs.keys()].map((id) => this.stop(id)))
   }
 
   /** Calls `listener` with every further line. */

@@ -13,17 +13,23 @@ interface Named {
   readonly prepare?: () => Promise<string | undefined>
 }
 
+interface MeasuredAlone {
+  readonly measure: (options: Options) => Promise<Measured>
+  /** Whether `measure` runs the programs in `Options.nodes`, as `--beside` requires. */
+  readonly runsBeside?: true
+}
+
 /** A subject is either measured alone in each round, or interleaved with the others by its table's `plan`. */
 export type Subject =
   & Named
-  & ({ readonly measure: (options: Options) => Promise<Measured> } | { readonly enter: Enter })
+  & (MeasuredAlone | { readonly enter: Enter })
 
 export interface Options {
   /** Runs fewer and shorter rounds, for experiments. */
   readonly isQuick: boolean
   /** Runs the effect-raft callers under the profiler. */
   readonly isProfiled: boolean
-  /** The folder of the effect-raft node scripts, in this or another checkout. */
+  /** The folder of the effect-raft node scripts, which import the packages of this or another checkout. */
   readonly nodes: string
   /** The values of the table's own flags. */
   readonly flags: Readonly<Record<string, string>>

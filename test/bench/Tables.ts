@@ -1,8 +1,10 @@
 import type { Table } from "./Table.ts"
 import { bundleSize } from "./tables/bundleSize.ts"
 import { clients } from "./tables/clients.ts"
+import { dataSize } from "./tables/dataSize.ts"
 import { durable } from "./tables/durable.ts"
 import { engine } from "./tables/engine.ts"
+import { everyday } from "./tables/everyday.ts"
 import { failover } from "./tables/failover.ts"
 import { forwarding } from "./tables/forwarding.ts"
 import { growth } from "./tables/growth.ts"
@@ -19,7 +21,22 @@ import { stores } from "./tables/stores.ts"
 import { zones } from "./tables/zones.ts"
 
 /** The tables of `docs/performance.md`. */
-const forUsers = [durable, reads, failover, clients, sql, zones, sqlReads, jobs, stores, snapshot, recovery, memory]
+const forUsers = [
+  durable,
+  reads,
+  failover,
+  clients,
+  sql,
+  zones,
+  sqlReads,
+  everyday,
+  dataSize,
+  jobs,
+  stores,
+  snapshot,
+  recovery,
+  memory
+]
 
 /** The tables that locate a cost inside the library. */
 const forContributors = [engine, forwarding, remoteCpu, http, bundleSize, growth, restart]

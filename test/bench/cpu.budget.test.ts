@@ -6,19 +6,30 @@ import { assert, it } from "@effect/vitest"
 import { join } from "node:path"
 import { lines, node } from "./Program.ts"
 
-/**
- * The maximum cost as a multiple of a fiber that only waits, by number of callers. The limits are 10% above the cost on
- * an idle machine, which covers the noise of interleaved measurements.
- */
-const limits = new Map([[256, 4], [1, 9]])
+/** The maximum ratios of `nodes/budget.ts`, by node and number of callers. */
+const limits = new Map([
+  // Multiples of a fiber that only waits. With 256 callers, a busy machine raises the ratio to 4.7.
+  ["single 256", 5],
+  ["single 1", 9],
+  // Multiples of `single`, about 20% above the ratios measured with 256 callers.
+  ["typed 256", 1.35],
+  ["typed 1", 1.35],
+  ["mixed 256", 1.55],
+  ["mixed 1", 1.55]
+])
 
-it("a command stays within its CPU budget", async () => {
+it("a command stays within its CPU budget, also on RaftNode", async () => {
   const program = node(join(import.meta.dirname, "nodes/budget.ts"), [])
-  let overBudget: ReadonlyArray<unknown> = ["nothing was measured"]
-  // Other processes can disturb one run. A real regression shows in every run.
-  for (let run = 0; run < 3 && overBudget.length > 0; run++) {
-    const results = (await lines(program, limits.size, 240_000)).map((line) => JSON.parse(line))
-    overBudget = results.filter(({ callers, ratio }) => !(ratio <= (limits.get(callers) ?? 0)))
+  const overBudget = new Set(limits.keys())
+  const output: Array<string> = []
+  // Other processes can disturb a measurement. A real regression exceeds the same limit in every run.
+  for (let run = 0; run < 3 && overBudget.size > 0; run++) {
+    for (const line of await lines(program, limits.size, 240_000)) {
+      const result: { readonly node: string; readonly callers: number; readonly ratio: number } = JSON.parse(line)
+      const name = `${result.node} ${result.callers}`
+      if (result.ratio <= (limits.get(name) ?? 0)) overBudget.delete(name)
+      output.push(line)
+    }
   }
-  assert.deepStrictEqual(overBudget, [], "as a multiple of a fiber that only waits")
+  assert.deepStrictEqual([...overBudget], [], output.join("\n"))
 })

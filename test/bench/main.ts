@@ -8,16 +8,17 @@
  *     --only ours,hashicorp   only the subjects whose name contains one of these
  *     --rounds 3              the number of rounds
  *     --profile               prints a CPU profile of the process with the effect-raft callers
- *     --beside ../other       also measures another checkout of this project
+ *     --beside ../other       also runs the same programs on the packages of another checkout
  *
  * Results are saved in `results/bench`, and those of quick or partial runs in `results/bench/trials`.
  * `pnpm bench record` copies those of the published tables into the docs, if all are of one commit. Run nothing else
  * meanwhile: other load distorts even the ratios within a run.
  */
 import { mkdirSync, writeFileSync } from "node:fs"
-import { join, resolve } from "node:path"
+import { join } from "node:path"
 import { parseArgs } from "node:util"
 import * as Bursts from "./Bursts.ts"
+import * as Checkout from "./Checkout.ts"
 import * as Report from "./Report.ts"
 import * as Results from "./Results.ts"
 import * as Soak from "./Soak.ts"
@@ -44,13 +45,11 @@ interface Invocation {
   readonly options: Options
   readonly rounds: number
   readonly isWanted: (contestant: Subject) => boolean
-  /** The folder of another checkout's node scripts. */
+  /** The folder of another checkout. */
   readonly beside: string | undefined
   /** Whether the run is quick or partial, and therefore not for publication. */
   readonly isTrial: boolean
 }
-
-const nodesIn = (checkout: string): string => resolve(checkout, "test/bench/nodes")
 
 const read = (args: ReadonlyArray<string>): Invocation | undefined => {
   const table = tables.find(({ name }) => name === args[0])
@@ -71,10 +70,10 @@ const read = (args: ReadonlyArray<string>): Invocation | undefined => {
   const only = values.only?.split(",")
   return {
     table,
-    options: { isQuick: values.quick, isProfiled: values.profile, nodes: nodesIn(root), flags },
+    options: { isQuick: values.quick, isProfiled: values.profile, nodes: join(import.meta.dirname, "nodes"), flags },
     rounds: Number(values.rounds ?? (values.quick ? table.rounds.quick : table.rounds.full)),
     isWanted: ({ name }) => only?.some((each) => name.includes(each === "ours" ? ours : each)) ?? true,
-    beside: values.beside === undefined ? undefined : nodesIn(values.beside),
+    beside: values.beside,
     isTrial: values.quick || values.profile || only !== undefined || values.beside !== undefined
   }
 }
@@ -86,14 +85,15 @@ const variantOf = ({ options, table }: Invocation): ReadonlyArray<string> =>
 const other = "other checkout"
 
 /** The table's subjects, plus effect-raft from another checkout if requested. */
-const subjectsOf = ({ beside: nodes, isWanted, table: { contestants } }: Invocation): ReadonlyArray<Subject> => {
+const subjectsOf = ({ beside, isWanted, table: { contestants } }: Invocation): ReadonlyArray<Subject> => {
   const own = contestants.find(({ name }) => name === ours)
-  if (nodes === undefined) return contestants.filter(isWanted)
-  if (own === undefined || !("enter" in own)) {
-    throw new Error("--beside needs a table whose subjects are measured in interleaved bursts")
-  }
-  const enter: Bursts.Enter = (options, body) => own.enter({ ...options, nodes }, body)
-  return [...contestants.filter(isWanted), { name: other, settings: nodes, enter }]
+  if (beside === undefined) return contestants.filter(isWanted)
+  if (own === undefined || !("enter" in own || own.runsBeside)) throw new Error("this table does not support --beside")
+  const [nodes, named] = [Checkout.nodesOn(beside), { name: other, settings: beside }]
+  const added: Subject = "enter" in own
+    ? { ...named, enter: (options, body) => own.enter({ ...options, nodes }, body) }
+    : { ...named, measure: (options) => own.measure({ ...options, nodes }) }
+  return [...contestants.filter(isWanted), added]
 }
 
 /** Starts the subjects one by one, and measures them in interleaved bursts. */

@@ -15,12 +15,12 @@ export const serve = <E, R>(
   Stream.runForEach(
     Stream.orDie(Stream.fromAsyncIterable(createInterface({ input: process.stdin }), (error) => error)),
     Effect.fnUntraced(function*(line) {
-      const [work = "", callers, milliseconds, profile] = line.split(" ")
+      const [work = "", pace = "", milliseconds, profile] = line.split(" ")
       if (work === "count" && count !== undefined) {
         return yield* Console.log(JSON.stringify({ operations: yield* count(line.slice("count ".length)) }))
       }
       const call = works[work] ?? (yield* Effect.die(new Error(`unknown workload ${work}`)))
-      const run = Load.run(Number(callers), Number(milliseconds), call)
+      const run = (pace.endsWith("/s") ? Load.atRate : Load.run)(Number.parseFloat(pace), Number(milliseconds), call)
       const [load, hottest] = profile === undefined ? [yield* run, undefined] : yield* Profile.during(run)
       yield* Console.log(JSON.stringify({ ...load, hottest }))
     })

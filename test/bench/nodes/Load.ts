@@ -1,5 +1,5 @@
-/** A closed-loop load generator in the node's process: each client is a fiber that makes one call at a time. */
-import { Effect } from "effect"
+/** Load generators in the node's process. A client is a fiber that makes one call at a time. */
+import { Duration, Effect } from "effect"
 
 /** The result of one load run. Latencies are in microseconds. */
 export interface Load {
@@ -58,6 +58,22 @@ export const run = Effect.fnUntraced(function*<E, R>(
     p99: quantile(counts, operations, 0.99),
     worst
   }
+  return load
+})
+
+/** Starts `rate` calls per second for `milliseconds`, each as a client of its own. */
+export const atRate = Effect.fnUntraced(function*<E, R>(
+  rate: number,
+  milliseconds: number,
+  call: Effect.Effect<unknown, E, R>
+) {
+  const seconds = milliseconds / 1000
+  const all = Math.round(rate * seconds)
+  const timed = Effect.map(Effect.timed(call), ([time]) => 1000 * Duration.toMillis(time))
+  const clients = Array.from({ length: all }, (_, turn) => Effect.delay(timed, 1000 * turn / rate))
+  const latencies = (yield* Effect.all(clients, { concurrency: "unbounded" })).toSorted((left, right) => left - right)
+  const at = (fraction: number) => latencies[Math.ceil(all * fraction) - 1] ?? Number.NaN
+  const load: Load = { clients: all, operations: all, all, seconds, p50: at(0.5), p99: at(0.99), worst: at(1) }
   return load
 })
 

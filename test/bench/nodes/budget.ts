@@ -1,12 +1,18 @@
 /**
- * Measures the CPU cost of a command on an in-memory node, as a multiple of the cost of suspending and resuming a
- * fiber, the minimum for any asynchronous effect.
+ * Measures the CPU cost of a command on in-memory nodes, and prints one JSON line per node and number of callers.
  *
- * Wall time is unreliable on a shared machine. The CPU time ratio of two interleaved loads varies by only about
- * 10%. Prints one JSON line per number of callers.
+ * The cost on a service's own layer (`single`) is a multiple of the cost of suspending and resuming a fiber, the
+ * minimum for any asynchronous effect. The cost on `RaftNode` is a multiple of that on `single`: `typed` lists only the
+ * service, and `mixed` also SQL and the stores.
+ *
+ * Wall time is unreliable on a shared machine. The CPU time ratio of two interleaved loads varies much less.
  */
-import { Effect, Exit, Layer, Schedule } from "effect"
-import { MemoryNetwork, MemoryStorage } from "effect-raft"
+import { RaftNode } from "@effect-raft/node"
+import * as Sql from "@effect-raft/sql"
+import * as Stores from "@effect-raft/stores"
+import { Context, Effect, Exit, Layer } from "effect"
+import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
+import { spread } from "../Statistics.ts"
 import { commandOf, Counter } from "./Counter.ts"
 import * as Load from "./Load.ts"
 
@@ -17,10 +23,16 @@ const loads = [[256, 15_000], [1, 2000]] as const
 const warmUp = 75
 const rounds = 25
 
-const node = Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
+const single = Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
   Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]),
   Layer.provide(MemoryNetwork.layer())
 )
+
+const start = <E>(node: Layer.Layer<Counter | Raft.Raft, E>) =>
+  Effect.flatMap(
+    Layer.build(node),
+    (context) => Effect.as(Effect.provide(Raft.ready, context), commandOf(Context.get(context, Counter), 16))
+  )
 
 let waiting: Array<(exit: Exit.Exit<void>) => void> = []
 
@@ -49,19 +61,32 @@ const costOf = <E>(count: number, callers: number, call: Effect.Effect<unknown, 
     return Effect.map(Load.times(count, callers, call), () => threadTime() - before)
   })
 
-const program = Effect.gen(function*() {
-  const command = commandOf(yield* Counter, 16)
-  yield* Effect.retry(command, { times: 100, schedule: Schedule.spaced("50 millis") })
+const compare = Effect.fnUntraced(function*<E>(
+  node: string,
+  command: Effect.Effect<unknown, E>,
+  baseline: Effect.Effect<unknown, E>,
+  unmeasured: number
+) {
   for (const [callers, count] of loads) {
-    const ratios: Array<number> = []
-    for (let round = 0; round < warmUp + rounds; round++) {
-      const baseline = yield* costOf(count, callers, wait)
-      ratios.push((yield* costOf(count, callers, command)) / baseline)
+    const samples: Array<{ readonly ratio: number; readonly micros: number }> = []
+    for (let round = 0; round < unmeasured + rounds; round++) {
+      const [base, cost] = [yield* costOf(count, callers, baseline), yield* costOf(count, callers, command)]
+      if (round >= unmeasured) samples.push({ ratio: cost / base, micros: cost / count })
     }
-    const ratio = ratios.slice(warmUp).toSorted((left, right) => left - right)[rounds >> 1]
-    console.log(JSON.stringify({ callers, ratio }))
+    const median = (name: "ratio" | "micros") => spread(samples.map((sample) => sample[name])).median
+    console.log(JSON.stringify({ node, callers, ratio: median("ratio"), micros: median("micros") }))
   }
 })
 
-await Effect.runPromise(Effect.provide(program, node))
+const program = Effect.gen(function*() {
+  const alone = yield* start(single)
+  yield* compare("single", alone, wait, warmUp)
+  // Most of the code is optimized by now.
+  const typed = yield* start(RaftNode.layerMemory([Counter.layer]))
+  yield* compare("typed", typed, alone, rounds)
+  const mixed = yield* start(RaftNode.layerMemory([Counter.layer, Sql.service(), ...Stores.services]))
+  yield* compare("mixed", mixed, alone, rounds)
+})
+
+await Effect.runPromise(Effect.scoped(program))
 process.exit(0)

@@ -16,4 +16,4 @@ const program = Effect.gen(function*() {
   yield* BurstRunner.serve({ write: commandOf(yield* Counter, Number(bytes)) })
 })
 
-NodeRuntime.runMain(Effect.provide(program, Member.layer(nodeArgs, Counter.layer)))
+NodeRuntime.runMain(Effect.provide(program, Member.layer(nodeArgs, [Counter.layer])))

@@ -7,7 +7,6 @@
  * then until the end of its first successful call that began later. Each process also runs a remote client.
  */
 import * as Sql from "@effect-raft/sql"
-import { FileStorage } from "@effect-raft/storage"
 import { TcpTransport } from "@effect-raft/transport"
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
@@ -16,13 +15,12 @@ import { Raft, Replicated } from "effect-raft"
 import { HttpRouter } from "effect/http"
 import { SqlClient } from "effect/sql"
 import { createServer } from "node:http"
-import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { Counter } from "./Counter.ts"
 import * as Member from "./member.ts"
 
 const [nodeArgs, [workload, httpPorts = ""]] = Member.parseArguments()
-const { listen, members } = Member.addresses(nodeArgs)
+const { members } = Member.addresses(nodeArgs)
 
 const now = () => performance.timeOrigin + performance.now()
 
@@ -65,7 +63,7 @@ const service = Effect.gen(function*() {
   const client = Replicated.client([Counter], { members, cluster: Member.cluster })
   const remote = Context.get(yield* Layer.build(Layer.provide(client, TcpTransport.layerClient())), Counter)
   yield* serve({ write, read: local.Total(), remote: remote.Add({ by: 1 }) })
-}).pipe(Effect.scoped, Effect.provide(Member.layer(nodeArgs, Counter.layer)))
+}).pipe(Effect.scoped, Effect.provide(Member.layer(nodeArgs, [Counter.layer])))
 
 /** Each caller updates its own row, so transactions do not conflict. */
 const transactionOf = (sql: SqlClient.SqlClient, name: string) =>
@@ -75,16 +73,12 @@ const transactionOf = (sql: SqlClient.SqlClient, name: string) =>
   }))
 
 const database = Effect.gen(function*() {
-  const { directory, id } = nodeArgs
+  const { id } = nodeArgs
   const ports = httpPorts.split(",").map(Number)
   const port = ports[members.findIndex((member) => member.id === id)]
-  const node = Sql.layer({ id, cluster: Member.cluster, bootstrap: { members }, file: join(directory, "app.db") }).pipe(
-    Layer.provide(FileStorage.layer({ directory: join(directory, "raft") })),
-    Layer.provide(TcpTransport.layer({ listen }))
-  )
   const context = yield* HttpRouter.serve(Sql.route("/sql"), { disableLogger: true }).pipe(
     Layer.provide(NodeHttpServer.layer(createServer, { host: "127.0.0.1", port })),
-    Layer.provideMerge(node),
+    Layer.provideMerge(Member.layer(nodeArgs, [Sql.service()])),
     Layer.build
   )
   const local = Context.get(context, SqlClient.SqlClient)

@@ -27,4 +27,4 @@ const program = Effect.gen(function*() {
   return yield* Effect.never
 })
 
-NodeRuntime.runMain(Effect.provide(program, Member.layer(nodeArgs, Counter.layer)))
+NodeRuntime.runMain(Effect.provide(program, Member.layer(nodeArgs, [Counter.layer])))

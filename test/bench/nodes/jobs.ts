@@ -27,10 +27,7 @@ const workers = Layer.mergeAll(
 )
 
 const node = RaftNode.layer([Sql.service()], {
-  id: nodeArgs.id,
-  cluster: Member.cluster,
-  directory: nodeArgs.directory,
-  members: Member.addresses(nodeArgs).members,
+  ...Member.optionsOf(nodeArgs),
   migrate: Layer.build(SqlQueue.layerStore())
 })
 

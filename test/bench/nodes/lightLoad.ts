@@ -2,6 +2,7 @@
  * Measures lightly loaded in-memory nodes: three with one caller, three idle, and one that restarts after a load.
  * Prints one JSON line per result.
  */
+import { RaftNode } from "@effect-raft/node"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, RaftConfig } from "effect-raft"
 import { measure, named, report, Store, upTo } from "./Store.ts"
@@ -19,7 +20,7 @@ const threeNodes = (size: number) =>
     const network = MemoryNetwork.make()
     const node = (id: string) =>
       Layer.build(
-        Store.holding(size)({ id, bootstrap: { members } }).pipe(
+        RaftNode.layerSimulated([Store.holding(size)])({ id, bootstrap: { members } }).pipe(
           Layer.provide(MemoryStorage.layer),
           Layer.provide(MemoryNetwork.layerTransport),
           Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, network)),
@@ -40,7 +41,10 @@ const threeNodes = (size: number) =>
 const restarted = (size: number) =>
   Effect.gen(function*() {
     const disk = MemoryStorage.makeDisk()
-    const node = Store.holding(0)({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
+    const node = RaftNode.layerSimulated([Store.holding(0)])({
+      id: "n1",
+      bootstrap: { members: [{ id: "n1", address: "" }] }
+    }).pipe(
       Layer.provide(MemoryStorage.layerDisk(disk)),
       Layer.provide(MemoryNetwork.layerTransport),
       Layer.provide(MemoryNetwork.layer()),

@@ -1,14 +1,13 @@
 /**
- * The common setup of an effect-raft benchmark node: file storage, TCP and default settings.
+ * The common setup of an effect-raft benchmark node: `RaftNode` with default settings.
  *
  *     node member.ts <id> <directory> <port,port,port>
  *
  * The other scripts in this folder build on it, and differ in the leader's workload.
  */
-import { FileStorage } from "@effect-raft/storage"
-import { TcpTransport } from "@effect-raft/transport"
-import { Effect, Layer, Schedule } from "effect"
-import { Raft, type Replicated } from "effect-raft"
+import { RaftNode } from "@effect-raft/node"
+import { Effect, Schedule } from "effect"
+import { Raft } from "effect-raft"
 
 export const cluster = "bench"
 
@@ -33,18 +32,19 @@ export const addresses = ({ id, ports }: Pick<NodeArguments, "id" | "ports">) =>
   return { members, listen: members.find((member) => member.id === id)?.address ?? "" }
 }
 
-/** A node of the service, on real storage and a real network. */
-export const layer = <Self>(
+/** The options of `RaftNode.layer`. */
+export const optionsOf = (node: NodeArguments) => ({
+  id: node.id,
+  cluster,
+  directory: node.directory,
+  members: addresses(node).members
+})
+
+/** A node of the services, on real storage and a real network. */
+export const layer = <const Selves extends ReadonlyArray<unknown>>(
   node: NodeArguments,
-  service: Replicated.NodeLayer<Self>,
-  disk: Omit<FileStorage.Options, "directory"> = {}
-) => {
-  const { listen, members } = addresses(node)
-  return service({ id: node.id, cluster, bootstrap: { members } }).pipe(
-    Layer.provide(FileStorage.layer({ ...disk, directory: node.directory })),
-    Layer.provide(TcpTransport.layer({ listen }))
-  )
-}
+  services: RaftNode.Services<Selves>
+) => RaftNode.layer<Selves>(services, optionsOf(node))
 
 /** Waits until this node is the leader. */
 export const untilLeader = Effect.gen(function*() {

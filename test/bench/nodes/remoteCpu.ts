@@ -5,8 +5,9 @@
  *
  * Prints one JSON line per side, operation and batch size.
  */
+import { RaftNode } from "@effect-raft/node"
 import { Console, Context, Effect, Layer } from "effect"
-import { MemoryNetwork, MemoryStorage, Raft, Replicated } from "effect-raft"
+import { Raft, Replicated } from "effect-raft"
 import type { Endpoints } from "../../../packages/raft/src/internal/remote/client/failover.ts"
 import * as Client from "../../../packages/raft/src/internal/remote/client/remoteClient.ts"
 import { readRequest, write } from "../../../packages/raft/src/internal/remote/protocol/clientMessages.ts"
@@ -28,11 +29,7 @@ const measure = Effect.fnUntraced(function*<E, R>(what: string, size: 1 | 256, e
   yield* Console.log(JSON.stringify({ what, size, micros: (system + user) / operations[size] }))
 })
 
-const node = Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
-  Layer.provide(MemoryStorage.layer),
-  Layer.provide(MemoryNetwork.layerTransport),
-  Layer.provide(MemoryNetwork.layer())
-)
+const node = RaftNode.layerMemory([Counter.layer])
 
 const key = "0123456789abcdef"
 

@@ -1,5 +1,4 @@
 /** The layers of Effect Cluster runners and clients, on either the Raft stores or PostgreSQL. */
-import { FileStorage } from "@effect-raft/storage"
 import * as Stores from "@effect-raft/stores"
 import { TcpTransport } from "@effect-raft/transport"
 import * as NodeClusterSocket from "@effect/platform-node/NodeClusterSocket"
@@ -31,13 +30,10 @@ const withPostgres = (url: string, port: number, clientOnly: boolean): Sharded =
  */
 export const layerRunner = (node: Member.NodeArguments, port: number, url: string | undefined): Sharded => {
   if (url !== undefined) return withPostgres(url, port, false)
-  const { listen, members } = Member.addresses(node)
-  const options = { id: node.id, cluster: Member.cluster, bootstrap: { members }, lockExpiration } as const
   return ClusterWorkflowEngine.layer.pipe(
     Layer.provideMerge(NodeClusterSocket.layer({ storage: "byo", shardingConfig: configOf(port) })),
-    Layer.provide(Stores.layer(options)),
-    Layer.provide(FileStorage.layer({ directory: node.directory })),
-    Layer.provide(TcpTransport.layer({ listen }))
+    Layer.provide(Stores.layerStores({ lockExpiration })),
+    Layer.provide(Member.layer(node, Stores.services))
   )
 }
 

@@ -61,11 +61,7 @@ const following = Effect.gen(function*() {
   Effect.andThen((found) => Console.log(JSON.stringify({ restored: true, ...found })))
 )
 
-// Discards the stalls from process startup.
-const program = stalls.pipe(
-  Effect.andThen(Effect.all([leading, following], { concurrency: "unbounded" })),
-  Effect.andThen(Effect.never)
-)
+const program = Effect.andThen(Effect.all([leading, following], { concurrency: "unbounded" }), Effect.never)
 
 /**
  * The log is fully compacted, so a lagging node needs the snapshot.
@@ -79,4 +75,7 @@ const limits = RaftConfig.layer({
   electionTimeout: Math.max(5000, Number(strings) / 200)
 })
 
-NodeRuntime.runMain(Effect.provide(program, Layer.provide(Member.layer(nodeArgs, Archive.layer), limits)))
+const node = Layer.provide(Member.layer(nodeArgs, [Archive.layer]), limits)
+
+// Discard the stalls from loading the modules, but not those of the node's start, during which it restores a snapshot.
+NodeRuntime.runMain(Effect.andThen(stalls, Effect.provide(program, node)))

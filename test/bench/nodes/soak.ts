@@ -5,6 +5,8 @@
  *
  * The leader prints the number of acknowledged writes as a JSON line every second.
  */
+import { FileStorage } from "@effect-raft/storage"
+import { TcpTransport } from "@effect-raft/transport"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect, Layer } from "effect"
 import { RaftConfig } from "effect-raft"
@@ -39,6 +41,12 @@ const program = Effect.gen(function*() {
 })
 
 const limits = RaftConfig.layer({ snapshotEntries: 5000, entriesKept: 1000 })
-const node = Member.layer(nodeArgs, Counter.layer, { segmentBytes: 1024 * 1024 })
+const { listen, members } = Member.addresses(nodeArgs)
+
+// `RaftNode` has no option for the size of a segment.
+const node = Counter.layer({ id: nodeArgs.id, cluster: Member.cluster, bootstrap: { members } }).pipe(
+  Layer.provide(FileStorage.layer({ directory: nodeArgs.directory, segmentBytes: 1024 * 1024 })),
+  Layer.provide(TcpTransport.layer({ listen }))
+)
 
 NodeRuntime.runMain(Effect.provide(program, Layer.provide(node, limits)))

@@ -39,22 +39,35 @@ const mix = (sql: SqlClient.SqlClient) =>
     Math.random() < 0.9 ? point(sql) : sql`UPDATE accounts SET balance = balance + 1 WHERE id = ${randomAccount()}`
   )
 
+/** Of ten calls, eight are point queries, one is an insert and one a transfer. */
+const application = (sql: SqlClient.SqlClient) => {
+  let calls = 0
+  return Effect.suspend((): Effect.Effect<unknown, SqlError.SqlError> => {
+    const turn = calls++ % 10
+    return turn === 0 ? insert(sql) : turn === 5 ? transfer(sql) : point(sql)
+  })
+}
+
 /**
  * PostgreSQL aborts one of two deadlocked transactions. It is retried, as effect-raft retries a serialization conflict.
  */
 const isDeadlock = ({ reason }: SqlError.SqlError): boolean => reason._tag === "DeadlockError"
 
-export const serve = Effect.fnUntraced(function*<E>(orders: Effect.Effect<void, E>) {
-  const sql = yield* SqlClient.SqlClient
-  const count = (query: string) => Effect.map(sql.unsafe(query).values, ([row]) => Number(row?.[0]))
-  yield* BurstRunner.serve<E | SqlError.SqlError, never>({
-    orders,
-    inserts: Effect.suspend(() => insert(sql)),
-    transfers: Effect.retry(transfer(sql), { while: isDeadlock }),
-    "point-queries": point(sql),
-    "lease-point-queries": Effect.provideService(point(sql), Sql.Consistency, { consistency: "lease" }),
-    "stale-point-queries": Effect.provideService(point(sql), Sql.Consistency, { consistency: "stale" }),
-    "100-row-queries": range(sql),
-    "90%-reads": mix(sql)
-  }, count)
-})
+export const serve = Effect.fnUntraced(
+  function*<E>(orders: Effect.Effect<void, E>, others: Readonly<Record<string, Effect.Effect<unknown>>> = {}) {
+    const sql = yield* SqlClient.SqlClient
+    const count = (query: string) => Effect.map(sql.unsafe(query).values, ([row]) => Number(row?.[0]))
+    yield* BurstRunner.serve<E | SqlError.SqlError, never>({
+      ...others,
+      orders,
+      inserts: Effect.suspend(() => insert(sql)),
+      transfers: Effect.retry(transfer(sql), { while: isDeadlock }),
+      "point-queries": point(sql),
+      "lease-point-queries": Effect.provideService(point(sql), Sql.Consistency, { consistency: "lease" }),
+      "stale-point-queries": Effect.provideService(point(sql), Sql.Consistency, { consistency: "stale" }),
+      "100-row-queries": range(sql),
+      "80%-queries": application(sql),
+      "90%-reads": mix(sql)
+    }, count)
+  }
+)

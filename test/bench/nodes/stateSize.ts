@@ -1,6 +1,7 @@
 /** Measures the cost of a command as the state grows, on one in-memory node. Prints one JSON line per result. */
+import { RaftNode } from "@effect-raft/node"
 import { DateTime, Effect, Layer, Option, Schema, Stream } from "effect"
-import { MemoryNetwork, MemoryStorage, RaftConfig, Replicated, SortedMap } from "effect-raft"
+import { RaftConfig, Replicated, SortedMap } from "effect-raft"
 import { measure, named, Store, upTo } from "./Store.ts"
 
 const Put = Replicated.command({ payload: { key: Schema.Int }, success: Schema.Void })
@@ -25,26 +26,20 @@ const due = (size: number) =>
     onDue: (all) => all
   })
 
-const node = { id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }
-const memory = Layer.mergeAll(
-  MemoryStorage.layer,
-  MemoryNetwork.layerTransport.pipe(Layer.provide(MemoryNetwork.layer()))
-)
-
 for (const size of [3000, 30_000]) {
   const program = Effect.flatMap(
     Slides,
     ({ Put }) => measure(`sliding window of ${named(size)} records`, (key) => Put({ key }))
   )
-  await Effect.runPromise(Effect.provide(program, slides(size)(node).pipe(Layer.provide(memory))))
+  await Effect.runPromise(Effect.provide(program, RaftNode.layerMemory([slides(size)])))
 }
 for (const size of [20_000, 200_000]) {
   const program = Effect.flatMap(Due, ({ Put }) => measure(`${named(size)} scheduled times`, (key) => Put({ key })))
-  await Effect.runPromise(Effect.provide(program, due(size)(node).pipe(Layer.provide(memory))))
+  await Effect.runPromise(Effect.provide(program, RaftNode.layerMemory([due(size)])))
 }
 for (const size of [100_000, 1_000_000]) {
   const run = (what: string, config: Partial<RaftConfig.Options>) => {
-    const layer = Store.holding(size)(node).pipe(Layer.provide(memory), Layer.provide(RaftConfig.layer(config)))
+    const layer = RaftNode.layerMemory([Store.holding(size)]).pipe(Layer.provide(RaftConfig.layer(config)))
     return Effect.runPromise(
       Effect.provide(Effect.flatMap(Store, ({ Put }) => measure(what, (key) => Put({ key }))), layer)
     )
@@ -61,7 +56,7 @@ for (const count of [500, 5000]) {
     yield* measure(`${named(count)} watches`, (key) => Put({ key }))
   })
   await Effect.runPromise(
-    Effect.scoped(Effect.provide(program, Store.holding(count)(node).pipe(Layer.provide(memory))))
+    Effect.scoped(Effect.provide(program, RaftNode.layerMemory([Store.holding(count)])))
   )
 }
 process.exit(0)

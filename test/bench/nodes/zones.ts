@@ -3,6 +3,7 @@
  *
  *     node zones.ts <orders | text-key-inserts | jobs> <callers> <calls per caller>
  */
+import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import * as Drizzle from "@effect-raft/sql/Drizzle"
 import * as Stores from "@effect-raft/stores"
@@ -28,7 +29,7 @@ const events = sqliteTable("events", { id: text().primaryKey() })
 
 const transactions = Effect.gen(function*() {
   const nodes = yield* VirtualZones.start((options) =>
-    Layer.provideMerge(Drizzle.layer, Sql.layer({ ...options, file: ":memory:" }))
+    Layer.provideMerge(Drizzle.layer, RaftNode.layerSimulated([Sql.service()])(options))
   )
   yield* Context.get(nodes[0], SqlClient.SqlClient).unsafe(`
     CREATE TABLE orders (id INTEGER PRIMARY KEY, tag TEXT);
@@ -58,7 +59,10 @@ const transactions = Effect.gen(function*() {
 
 const jobs = Effect.gen(function*() {
   const [, follower] = yield* VirtualZones.start((options) =>
-    Layer.provideMerge(PersistedQueue.layer, Stores.layer(options))
+    PersistedQueue.layer.pipe(
+      Layer.provide(Stores.layerStores()),
+      Layer.provideMerge(RaftNode.layerSimulated(Stores.services)(options))
+    )
   )
   const queue = yield* Effect.provide(PersistedQueue.make({ name: "jobs", schema: Schema.Int }), follower)
   // The first job also pays for the worker's startup.

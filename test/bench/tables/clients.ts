@@ -80,7 +80,7 @@ export const clients: Table = {
   flags: { clients: "256" },
   plan,
   contestants: [
-    { name: ours, settings: "`Replicated.client` and `FileStorage`, all defaults", enter: enterOurs },
+    { name: ours, settings: "`Replicated.client` and `RaftNode`, all defaults", enter: enterOurs },
     {
       name: etcd,
       settings: "Debian's server package, all defaults, with the Go client 3.5",

@@ -56,7 +56,7 @@ const enterOurs: Bursts.Enter = ({ flags, nodes }, body) =>
       }
       const result = await body({ ...subject, request })
       await cluster.stopAll()
-      await LogCheck.verify(cluster.directories, "bench", acknowledged)
+      await LogCheck.verify(cluster.directories.map((each) => join(each, "raft")), "bench", acknowledged)
       return result
     }
   )
@@ -92,7 +92,7 @@ export const durable: Table = {
   contestants: [
     {
       name: ours,
-      settings: "a typed service through `Replicated`, `FileStorage`, `TcpTransport`; all defaults, invariants on",
+      settings: "a typed service on `RaftNode`; all defaults, invariants on",
       enter: enterOurs
     },
     peer(

@@ -111,5 +111,5 @@ export const failover: Table = {
     + `(SIGSTOP) ${faultsOf(options)} times per row, and rejoins before the next fault. A result is the time until a `
     + `call that began after the fault has succeeded.`,
   rounds: { full: 1, quick: 1 },
-  contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
+  contestants: [{ name: ours, settings: "`RaftNode`, all defaults, invariants on", measure }]
 }

@@ -55,5 +55,5 @@ export const forwarding: Table = {
     + `${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
   plan,
-  contestants: [{ name: ours, settings: "all defaults, invariants on", enter }]
+  contestants: [{ name: ours, settings: "`RaftNode`, all defaults, invariants on", enter }]
 }

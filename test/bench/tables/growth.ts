@@ -97,5 +97,5 @@ export const growth: Table = {
     + `processes: 16 B and 256 clients unless stated otherwise, and 64 clients where the command size varies. `
     + `Each is measured for ${lengthOf(options)} ms.`,
   rounds: { full: 3, quick: 1 },
-  contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
+  contestants: [{ name: ours, settings: "`RaftNode`, all defaults, invariants on", measure }]
 }

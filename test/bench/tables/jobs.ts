@@ -67,7 +67,7 @@ const conditions = (options: Options): string => {
     + `pg-boss has ${
       Bursts.counted(Number(workers), "worker")
     } with a \`batchSize\` of ${batch}. effect-raft records the `
-    + "result of each job, and pg-boss that of each batch. A caller commits one job at a time, and the rate counts from "
+    + "jobs that succeed together in one write, and pg-boss each batch. A caller commits one job at a time, and the rate counts from "
     + `the first offer to the last start. A backlog is ${backlog} jobs in one transaction, and its rate counts from the `
     + "commit. When the offers end, polling workers are woken, so that no rate includes the wait for a last poll. For the "
     + `latencies, one caller pauses ${pause} ms after each job. A commit is timed when its offer returns, and a job `

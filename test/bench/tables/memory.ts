@@ -46,5 +46,5 @@ export const memory: Table = {
     + `itself. The state machine holds one command. The log cache (\`maxTailBytes\`) is ${logCache} MiB.`,
   rounds: { full: 3, quick: 1 },
   flags: { bytes: "256", writes: "1000000" },
-  contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
+  contestants: [{ name: ours, settings: "`RaftNode`, all defaults, invariants on", measure }]
 }

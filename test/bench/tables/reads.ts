@@ -37,5 +37,5 @@ export const reads: Table = {
     + `A query returns a number.`,
   rounds: { full: 5, quick: 1 },
   flags: { clients: "256" },
-  contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
+  contestants: [{ name: ours, settings: "`RaftNode`, all defaults, invariants on", measure }]
 }

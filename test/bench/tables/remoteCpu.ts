@@ -23,5 +23,5 @@ export const remoteCpu: Table = {
     "CPU time per operation. The member is a single in-memory node that serves requests without a network, and the client "
     + "calls a stub. Local commands and queries are shown for comparison.",
   rounds: { full: 3, quick: 1 },
-  contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
+  contestants: [{ name: ours, settings: "`RaftNode`, all defaults, invariants on", measure }]
 }

@@ -44,7 +44,7 @@ const readPlan = (options: Options): Bursts.Plan => ({
 
 const replicatedSqlite: Subject = {
   name: ours,
-  settings: "`Sql.layer`, `FileStorage` and `TcpTransport`, all defaults",
+  settings: "`Sql.service` on `RaftNode`, all defaults",
   enter: ({ nodes }, body) =>
     Cluster.enter(
       (nodeArgs) => Program.node(join(nodes, "sql.ts"), nodeArgs),

@@ -55,7 +55,7 @@ export const stores: Table = {
   contestants: [
     {
       name: ours,
-      settings: "`Stores.layer` and `FileStorage`, all defaults",
+      settings: "`Stores.services` on `RaftNode`, all defaults",
       enter: enter([], [])
     },
     {

@@ -38,5 +38,5 @@ export const zones: Table = {
     + `the nodes. Jobs wait in a \`PersistedQueue\` and take 10 ms on a follower. A result covers ${callsOf(options)} `
     + `calls per caller, which are checked for lost and doubled work.`,
   rounds: { full: 1, quick: 1 },
-  contestants: [{ name: ours, settings: "`Sql.layer` or `Stores.layer` in memory, all defaults", measure }]
+  contestants: [{ name: ours, settings: "`RaftNode` in memory, with SQL or the stores, all defaults", measure }]
 }
