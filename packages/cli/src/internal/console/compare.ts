@@ -133,7 +133,7 @@ export const command = Command.make(
 ).pipe(
   Command.withShortDescription("Compare all SQL rows of all members"),
   Command.withDescription(
-    "Makes every member hash all rows of its SQL database, range by range, and names the members that differ. "
+    "Makes every member hash its SQL database, and names the members whose rows differ. "
       + "SQL requests continue, unless a member runs 0.5.0. Exit codes: 0 all members are equal, 1 a member differs or "
       + "was not compared, 2 the comparison could not start."
   )

@@ -14,8 +14,11 @@ import * as Schedule from "effect/Schedule"
 import { replyOf } from "../client/localBackend.ts"
 import type { Database } from "../database/database.ts"
 import { encodeV2, scanEnd } from "../protocol/commandCodec.ts"
-import type { ControlCommand, ControlFields, Value } from "../protocol/statement.ts"
+import type { ControlCommand, Value } from "../protocol/statement.ts"
 import type { Call } from "../workers/calls.ts"
+import type { PageComparison } from "./pageComparison.ts"
+import type { Contents } from "./rowHash.ts"
+import type { Resumable } from "./scanProgress.ts"
 
 export interface Options {
   readonly raft: Pick<Raft["Service"], "propose">
@@ -23,6 +26,7 @@ export interface Options {
   readonly maxCommandBytes: number
   /** Waits for the reservations that are queued now. See `Reservations.awaitTurn`. */
   readonly awaitTurn: Effect.Effect<void>
+  readonly pages?: PageComparison
 }
 
 /** The size of a range, as `RowHash.ofRange` counts it. It takes about 40 ms, or 100 ms below format version 5. */
@@ -56,42 +60,62 @@ const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, ra
   return cursor
 })
 
-/** Makes every member hash all its rows, in ranges of `size` bytes. Each command has the ID `key`. */
-export const scan = Effect.fnUntraced(function*(options: Options, size: number, key?: string) {
+const retrying = (options: Options, range: ControlCommand<"verifyRange">, times: number = maxRetries) =>
+  Effect.retry(commitRange(options, range), { times, schedule: retrySchedule })
+
+type Key = string | Resumable | undefined
+
+const idOf = (key: Key, tables: Contents["tables"] = []) => typeof key === "object" ? key.idOf(tables) : key
+
+/** Commits all ranges but `scanEnd`. Returns whether there was any. */
+const scanTables = Effect.fnUntraced(function*(options: Options, size: number, key: Key) {
   // Hex digits double the size of a key.
   const maxKeyBytes = Math.floor(Math.min(options.maxCommandBytes, rangeBytes) / 4)
   const scanned = new Set<string>()
   // The first range is not retried, so that a member that cannot propose commands fails immediately.
   let times = 0
-  const commit = (range: ControlFields["verifyRange"]) =>
-    Effect.retry(commitRange(options, { ...range, kind: "verifyRange", id: key }), { times, schedule: retrySchedule })
   for (let pass = 0; pass < maxPasses; pass++) {
     // Wait for reservations, because the call rolls back this member's open transaction.
     yield* options.awaitTurn
     const { bytes, tables } = yield* options.call("contents")
+    const range = { kind: "verifyRange", id: idOf(key, tables), maxKeyBytes } as const
+    const resumed = typeof key === "object" && key.last?.id === range.id ? key.last : undefined
+    for (const { id, name } of tables) if (resumed !== undefined && name < resumed.table) scanned.add(id)
     for (const { id, name: table } of tables.filter(({ id }) => !scanned.has(id))) {
-      let after: ReadonlyArray<Value> = []
+      let after = resumed?.table === table ? resumed.after : []
       for (let count = 0; count === 0 || after.length > 0; count++) {
         // If inserts ahead of the cursor outpace the scan, the ranges grow until the scan ends.
         const maxBytes = size *
           2 ** Math.floor(count * minFileBytes * size / rangeBytes / Math.max(bytes, maxRoutineBytes))
-        after = yield* commit({ table, after, maxBytes, maxKeyBytes })
+        after = yield* retrying(options, { ...range, table, after, maxBytes }, times)
         times = maxRetries
       }
       scanned.add(id)
     }
   }
-  yield* commit(scanEnd)
+  return times > 0
 })
 
-/** Like `scan`. Only the scan of a large database is logged, and waits for reservations. Needs format version 2. */
+/** Makes every member hash all its rows, in ranges of `size` bytes. `key` gives each command its ID. */
+export const scan = Effect.fnUntraced(function*(options: Options, size: number, key?: Key) {
+  const hasProposed = yield* scanTables(options, size, key)
+  yield* retrying(options, { ...scanEnd, id: idOf(key) }, hasProposed ? maxRetries : 0)
+})
+
+/**
+ * Like `scan`, but a large database is scanned only if its pages are not known to be equal. Only that scan is logged,
+ * and waits for reservations. Needs format version 2.
+ */
 export const verify = Effect.fnUntraced(function*(options: Options, key?: string) {
   const { bytes } = yield* options.call("contents")
   if (bytes <= maxRoutineBytes) return yield* scan({ ...options, awaitTurn: Effect.void }, rangeBytes, key)
-  yield* Effect.logInfo("a background comparison of all rows has started")
-  yield* Effect.onExit(
-    scan(options, rangeBytes, key),
-    ({ _tag }) =>
+  const rows = Effect.logInfo("a background comparison of all rows has started").pipe(
+    Effect.andThen(scanTables(options, rangeBytes, key)),
+    Effect.onExit(({ _tag }) =>
       Effect.logInfo(`the background comparison of all rows ${_tag === "Success" ? "has ended" : "was aborted"}`)
+    )
   )
+  const digest = yield* options.pages?.orElse(rows) ?? Effect.as(rows, undefined)
+  yield* retrying(options, { ...scanEnd, table: digest ?? "", id: key })
+  if (digest !== undefined) yield* Effect.logInfo("the members have equal pages, so all their rows are equal")
 })

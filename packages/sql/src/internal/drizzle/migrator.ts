@@ -98,7 +98,9 @@ export const migrateJournal = Effect.fnUntraced(function*(options: MigrationOpti
     yield* query(`CREATE TABLE IF NOT EXISTS ${table} (id SERIAL PRIMARY KEY, hash text NOT NULL, created_at numeric)`)
     const rows = yield* query(`SELECT hash, created_at FROM ${table}`)
     const records = rows.map(([hash, time]) => ({ hash: String(hash), time: Number(time) }))
-    const names = yield* query("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'effect_raft*'")
+    const names = yield* query(
+      "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'effect_raft*' ORDER BY name"
+    )
     const tables = new Set(names.map(([name]) => String(name).toLowerCase()))
     const applyAll = Effect.fnUntraced(function*(files: Files, advice?: string) {
       for (const file of files) {

@@ -45,6 +45,10 @@ export class Scrubber {
     }
   }
 
+  isBTree(number: number): boolean {
+    return this.#unused[number] === bTree
+  }
+
   /** Zeroes the unused bytes of a page in place. */
   scrub(number: number, page: Buffer): void {
     const [unused = 0, usable] = [this.#unused[number], this.#usableBytes]

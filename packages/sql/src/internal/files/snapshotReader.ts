@@ -13,6 +13,7 @@ import { pathToFileURL } from "node:url"
 import { ownTable } from "../determinism/authorizer.ts"
 import { type Found, inspectFile, urlOf } from "./inspectFile.ts"
 import { findCorruption, isCorruption } from "./integrity.ts"
+import { hashPages } from "./pageHash.ts"
 import { prepare, Scrubber } from "./scrub.ts"
 import { findTruncation, frameHeaderBytes, walHeaderBytes } from "./truncation.ts"
 import type { Frames } from "./wal.ts"
@@ -82,16 +83,25 @@ export class SnapshotReader {
   }
 
   /** Returns the next pages without their unused bytes, or no bytes at the end. */
-  next(): Uint8Array {
+  next(reused?: Buffer): Buffer {
     const { pageCount, pageSize } = this.#state
     const first = this.#nextPage
     const count = Math.min(chunkBytes / pageSize, pageCount + 1 - first)
-    const bytes = this.#pages(first, count)
+    const bytes = this.#pages(first, count, reused)
     for (let at = 0; at < count; at++) {
       this.#scrubber?.scrub(first + at, bytes.subarray(at * pageSize, (at + 1) * pageSize))
     }
     this.#nextPage += count
     return bytes
+  }
+
+  /** Hashes all pages. Call it instead of `next`. */
+  digest(): string {
+    const { database, pageSize } = this.#state
+    const own = database.prepare("SELECT rootpage FROM sqlite_schema WHERE type = 'table' AND name = ?").get(ownTable)
+    const isBTree = (number: number) => this.#scrubber?.isBTree(number) === true
+    const chunk = Buffer.alloc(chunkBytes)
+    return hashPages({ pageSize, ownPage: Number(own?.["rootpage"]), isBTree, next: () => this.next(chunk) })
   }
 
   /** Describes the first corruption in this state, if there is one. */
@@ -127,9 +137,9 @@ export class SnapshotReader {
   }
 
   /** Reads consecutive pages. A free page that SQLite has never written reads as zeroes. */
-  #pages(first: number, count: number): Buffer {
+  #pages(first: number, count: number, reused?: Buffer): Buffer {
     const { descriptors, pageSize } = this.#state
-    const bytes = Buffer.alloc(count * pageSize)
+    const bytes = reused?.subarray(0, count * pageSize).fill(0) ?? Buffer.alloc(count * pageSize)
     readFully(descriptors.main, bytes, (first - 1) * pageSize)
     for (let at = 0; at < count; at++) {
       const offset = this.#inWal.get(first + at)

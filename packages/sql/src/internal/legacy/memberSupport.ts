@@ -2,10 +2,16 @@
 import * as Effect from "effect/Effect"
 
 /**
- * The peer metadata that 0.5.0 reads, and `sql-compare`, which 0.5.0 lacks. New replicated behaviour depends on the
- * cluster's feature level instead.
+ * The peer metadata that 0.5.0 reads, `sql-compare` since 0.6.0, and `sql-pages` since 0.7.0. New replicated behaviour
+ * depends on the cluster's feature level instead.
  */
-export const attributes = { "sql-format": "4", "sql-vacuum": "1", "sql-verify-range": "1", "sql-compare": "1" }
+export const attributes = {
+  "sql-format": "4",
+  "sql-vacuum": "1",
+  "sql-verify-range": "1",
+  "sql-compare": "1",
+  "sql-pages": "1"
+}
 
 interface Member {
   readonly id: string
@@ -29,6 +35,10 @@ export const otherMembers = ({ peers, status }: Members) =>
       members.filter(({ id, isWitness }) => id !== own && isWitness !== true)
         .map(({ id }) => ({ id, attributes: peers.find((peer) => peer.id === id)?.attributes }))
   )
+
+/** Whether every other member with a database has connected, and has this attribute. */
+export const allAnnounce = (raft: Members, name: keyof typeof attributes): Effect.Effect<boolean> =>
+  Effect.map(otherMembers(raft), (others) => others.every((each) => each.attributes?.[name] !== undefined))
 
 /** The other members with a database that run 0.5.0 or older. They keep no hashes of ranges, and ignore notes. */
 export const olderMembers = (raft: Members): Effect.Effect<ReadonlyArray<string>> =>

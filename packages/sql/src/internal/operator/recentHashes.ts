@@ -11,7 +11,7 @@ import { isReply, replyOf } from "../client/localBackend.ts"
 import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
 import { type Members, olderMembers } from "../legacy/memberSupport.ts"
 import { encodeV2, endsScan, isVerify, tryDecode } from "../protocol/commandCodec.ts"
-import type { Value } from "../protocol/statement.ts"
+import type { LogCommand, Value } from "../protocol/statement.ts"
 
 const maxScans = 16
 
@@ -20,7 +20,7 @@ interface Scan {
   /** The index of the first command. */
   readonly index: number
   readonly key: string
-  /** The sum of the ranges' hashes. Null if this member has no result for a range. */
+  /** The sum of the ranges' hashes, and of the digest of equal pages. Null if this member has no result for a range. */
   sum: bigint | null
   /** A diverged member applies no further range, so its hash covers only the ranges so far. */
   isEnded: boolean
@@ -29,6 +29,10 @@ interface Scan {
 /** The hashes of a range: of its rows, and of the table names. Undefined if it was skipped or already applied. */
 const hashesIn = (reply: unknown): ReadonlyArray<Value> | undefined =>
   isReply(reply) && "resultSets" in reply ? Object.values<Value>(reply.resultSets[0]?.rows[0] ?? []) : undefined
+
+/** See `scanEnd`. */
+const digestIn = (command: LogCommand): ReadonlyArray<string> =>
+  endsScan(command) && "table" in command && command.table !== "" ? [command.table] : []
 
 export class RecentHashes {
   readonly #compare: (key: string) => Effect.Effect<void, Failure>
@@ -61,7 +65,10 @@ export class RecentHashes {
     scan.isEnded = endsScan(command)
     scan.sum = scan.sum === null || hashes === undefined
       ? null
-      : hashes.reduce<bigint>((sum, each) => BigInt.asUintN(64, sum + BigInt(`0x${each}`)), scan.sum)
+      : [...hashes, ...digestIn(command)].reduce<bigint>(
+        (sum, each) => BigInt.asUintN(64, sum + BigInt(`0x${each}`)),
+        scan.sum
+      )
   }
 
   /** Compares all rows, and returns the index that identifies the comparison. */

@@ -99,6 +99,11 @@ export class FileHealth {
     }
   }
 
+  /** Starts an integrity check in the background. */
+  requestCheck(): void {
+    this.#isSuspect.openUnsafe()
+  }
+
   /** Starts an integrity check after any node-local failure of a read, because corruption can cause any error. */
   readonly onFailure = (cause: Cause.Cause<unknown>): void => {
     if (Cause.hasDies(cause) && !(Cause.squash(cause) instanceof StatementStopped)) this.#isSuspect.openUnsafe()

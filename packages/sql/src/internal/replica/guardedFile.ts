@@ -60,5 +60,6 @@ export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, sus
     read: (request) => wal.admitQuery(health.guard(Effect.suspend(() => readers.read(request)))),
     view: Effect.andThen(wal.admitView, health.guardView(readers.view))
   }
-  return { readers: guarded, image: snapshots.take, untilImageOpen: snapshots.untilOpen, exclusively, health }
+  const { capturePages, take: image, untilOpen: untilImageOpen } = snapshots
+  return { readers: guarded, image, capturePages, untilImageOpen, exclusively, health }
 })

@@ -5,7 +5,7 @@ import type { Readers } from "../client/localBackend.ts"
 import type { Database } from "../database/database.ts"
 import type { ApplyPipeline } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
-import type { Image } from "../workers/snapshotProcess.ts"
+import type { Image, SnapshotProcesses } from "../workers/snapshotProcess.ts"
 import type { StuckApply } from "../workers/stuckApply.ts"
 import type { Exclusively } from "./exclusiveAccess.ts"
 import type { FileHealth } from "./fileHealth.ts"
@@ -25,7 +25,8 @@ export interface Replica {
   readonly guard?: (backend: Backend) => Backend
   /** Captures the state for a snapshot. Both `image` and `health` are absent if the database is in memory. */
   readonly image?: Effect.Effect<Image>
-  /** Waits until the last `image` has opened the file. The file may then be replaced. */
+  readonly capturePages?: SnapshotProcesses["capturePages"]
+  /** Waits until every `image` and `capturePages` has opened the file. The file may then be replaced. */
   readonly untilImageOpen?: Effect.Effect<void>
   readonly exclusively?: Exclusively
   readonly health?: FileHealth

@@ -17,6 +17,8 @@ import * as Client from "../client/sqlClient.ts"
 import { withLimits } from "../client/writeLimits.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
 import * as ConfirmedWrites from "../divergence/confirmedWrites.ts"
+import { PageComparison } from "../divergence/pageComparison.ts"
+import { ScanProgress } from "../divergence/scanProgress.ts"
 import { SelfRepair } from "../divergence/selfRepair.ts"
 import * as Format4 from "../legacy/format4/mixedVersions.ts"
 import * as FormatUpgrade from "../legacy/formatUpgrade.ts"
@@ -90,20 +92,24 @@ const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runti
   const disk = gate.extendDisk({ bind: binding.bind, reset: binding.reset, position })
   const repair = new SelfRepair(call, health !== undefined)
   const hashes = new RecentHashes(repair.compare)
-  const gated = gate.extend(reservations.intercept(observe(repair.extend(database), [vacuums, slowApply, hashes])))
+  const [pages, progress] = [new PageComparison(replica), new ScanProgress()]
+  const observed = observe(repair.extend(pages.extend(database)), [vacuums, slowApply, hashes, progress])
+  const gated = gate.extend(reservations.intercept(observed))
   const guarded = health?.extend(gated) ?? gated
   // Omit `verify` for an in-memory database, which cannot change without a command.
   const hooks = health && { verify: Effect.isSuccess(repair.compare()) }
   const barrier = () => gate.record?.since ?? 0
   const files = guarded.files && { ...guarded.files, retention: { ...retention, barrier } }
   const machine: Part.Machine = { ...guarded, disk, files, repair: guarded.repair && { ...guarded.repair, ...hooks } }
-  return { binding, feed, gate, hashes, machine, reactivity, repair, replica, reservations, slowApply, vacuums }
+  const comparisons = { hashes, pages, progress, repair }
+  return { binding, comparisons, feed, gate, machine, reactivity, replica, reservations, slowApply, vacuums }
 })
 
 const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
   const isFromOtherVersion = yield* Format4.isFromOtherVersion(options.file)
-  const { binding, feed, gate, hashes, machine, reactivity, repair, replica, reservations, slowApply, vacuums } =
+  const { binding, comparisons, feed, gate, machine, reactivity, replica, reservations, slowApply, vacuums } =
     yield* openMachine(options, runtime)
+  const { hashes, pages, progress, repair } = comparisons
   const { call, health, readers, runningQueries } = replica
   const statements = new RunningStatements(yield* Clock.Clock)
   const monitor = yield* Monitor.make({ statements, file: health?.file, runningQueries }, options)
@@ -117,11 +123,12 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     const untimed = { ...raft, propose: slowApply.extend(raft.propose, config.requestTimeout) }
     const { awaitTurn } = reservations
     const compareInTurn = Effect.andThen(awaitTurn, repair.compare())
-    const node = { raft: untimed, call, awaitTurn, maxCommandBytes: config.maxCommandBytes }
+    const node = { raft: untimed, call, awaitTurn, maxCommandBytes: config.maxCommandBytes, pages }
+    yield* pages.connect(node)
     yield* Effect.forkScoped(repair.run(node, binding.hadContent, () => health?.diskBytes ?? Infinity))
     const { awaitAgreement } = repair
     const isSuspect = health?.externalWrites.isSuspect
-    const transition = { raft: untimed, gate, scans: node, control: () => repair.control }
+    const transition = { raft: untimed, gate, scans: node, progress, control: () => repair.control }
     yield* Effect.forkScoped(Transition.run(transition))
     if (isFromOtherVersion && gate.record === undefined) yield* Effect.forkScoped(Format4.snapshotAfterChange(raft))
     const mixed = { ...transition, format, awaitAgreement, isSuspect, timeout: config.requestTimeout }

@@ -2,19 +2,20 @@
  * Turns the statement `VACUUM` into a log command, with which every member rewrites its file.
  *
  * Members use `VACUUM INTO`, which keeps row IDs, whereas a plain `VACUUM` would renumber them. `VACUUM INTO` still
- * changes the page numbers and the row order of `sqlite_schema`. Statements can read both, so all members must vacuum
- * at the same log position. A member that cannot would diverge, so each member first reports whether it has the space.
+ * changes the page numbers and the row order of `sqlite_schema`. Statements can read both, so all members vacuum
+ * at the same log position. Each member first reports whether it has the space. A member that fails nevertheless keeps
+ * its old file, and diverges only if a later write depends on those differences.
  */
 import type { Raft } from "effect-raft/Raft"
 import type { Command as Entry } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Backend, Failure } from "../client/backend.ts"
-import { replyOf } from "../client/localBackend.ts"
+import { isReply, replyOf } from "../client/localBackend.ts"
 import type { Database } from "../database/database.ts"
 import { freeBytes } from "../files/diskUsage.ts"
 import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
-import { lacking, olderMembers } from "../legacy/memberSupport.ts"
+import { allAnnounce, lacking, olderMembers } from "../legacy/memberSupport.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { decodeNote, encodeNote, encodeV2, isVacuum } from "../protocol/commandCodec.ts"
 import type { Command, Reply } from "../protocol/statement.ts"
@@ -42,7 +43,9 @@ const [request, hasSpace, lacksSpace] = ["space?", "space+", "space-"] as const
 const [reportTimeout, pollInterval] = [3000, 20] as const
 
 export class Vacuums {
-  readonly #isSnapshotDue = Latch.makeUnsafe()
+  readonly #hasRun = Latch.makeUnsafe()
+  /** The error of the last `VACUUM` on this member. */
+  #failure: string | undefined
   readonly #isReportDue = Latch.makeUnsafe()
   /** The reports since the last request. */
   readonly #reports = new Set<string>()
@@ -62,7 +65,9 @@ export class Vacuums {
       if (format.version === 1) return rejected("VACUUM needs format version 2, which this database has not reached")
       const full = (yield* findFull).join(", ")
       if (full !== "") return rejected(`VACUUM changed nothing: free up space for a copy of the database on ${full}`)
-      return yield* Effect.flatMap(raft.propose(encodeV2({ kind: "vacuum" })), replyOf)
+      // 0.6.0 ignores `mayFail`, so members that all fail would get different hashes.
+      const mayFail = (yield* allAnnounce(raft, "sql-pages")) && { mayFail: true } as const
+      return yield* Effect.flatMap(raft.propose(encodeV2({ kind: "vacuum", ...mayFail })), replyOf)
     })
     return {
       ...backend,
@@ -88,29 +93,41 @@ export class Vacuums {
 
   beforeApply(commands: ReadonlyArray<Entry>): void {
     for (const { payload } of commands) {
-      if (isVacuum(payload)) this.#isSnapshotDue.openUnsafe()
       const note = decodeNote(payload)
       if (note === request) {
         this.#reports.clear()
         this.#isReportDue.openUnsafe()
-      } else if (note !== undefined) this.#reports.add(note)
+      } else if (note?.startsWith(hasSpace) || note?.startsWith(lacksSpace)) this.#reports.add(note)
     }
   }
 
+  afterApply(commands: ReadonlyArray<Entry>, replies: ReadonlyArray<unknown>): void {
+    const at = commands.findLastIndex(({ payload }) => isVacuum(payload))
+    if (at < 0) return
+    const reply = replies[at]
+    this.#failure = isReply(reply) && "rejection" in reply ? reply.rejection.message : undefined
+    this.#hasRun.openUnsafe()
+  }
+
   /**
-   * Sends this member's reports, and replaces the snapshot after each `VACUUM`, because it still has the old size. The
-   * node itself logs and retries a failed snapshot.
+   * Sends this member's reports, and replaces the snapshot after each successful `VACUUM`, because it still has the old
+   * size. The node itself logs and retries a failed snapshot.
    */
   run(raft: Node, call: Call<Database>, file: string | undefined): Effect.Effect<never> {
     const report = Effect.gen(function*() {
       const fits = file === undefined || freeBytes(file) >= (yield* call("contents")).bytes
       yield* raft.propose(encodeNote((fits ? hasSpace : lacksSpace) + (yield* raft.status).id))
     })
+    const finish = Effect.suspend(() =>
+      this.#failure === undefined
+        ? Effect.asVoid(raft.snapshot)
+        : Effect.logWarning(`${this.#failure}. Remove the cause, and run VACUUM again`)
+    )
     const whenDue = <A, E>(isDue: Latch.Latch, work: Effect.Effect<A, E>) =>
       Effect.forever(Effect.all([isDue.await, isDue.close, Effect.ignoreCause(work)]))
     return Effect.raceFirst(
       whenDue(this.#isReportDue, Effect.andThen(Effect.yieldNow, report)),
-      whenDue(this.#isSnapshotDue, raft.snapshot)
+      whenDue(this.#hasRun, finish)
     )
   }
 }

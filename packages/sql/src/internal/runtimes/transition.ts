@@ -4,6 +4,7 @@ import type { RepairControl } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import { isMixed, versionsOf } from "../determinism/sqliteVersions.ts"
 import * as RangeVerify from "../divergence/rangeVerify.ts"
+import type { ScanProgress } from "../divergence/scanProgress.ts"
 import { encodeV2 } from "../protocol/commandCodec.ts"
 import type { ControlFields } from "../protocol/statement.ts"
 import type { VersionGate } from "./versionGate.ts"
@@ -14,6 +15,7 @@ export interface Options {
   readonly raft: Pick<Raft["Service"], "peers" | "propose" | "read" | "snapshot" | "status">
   readonly gate: VersionGate
   readonly scans: RangeVerify.Options
+  readonly progress: ScanProgress
   readonly control: () => RepairControl | undefined
 }
 
@@ -41,18 +43,22 @@ export const openIfDue = (options: Options): Effect.Effect<void> =>
  * member has missed while it was down. The last one checks virtual tables, whose written rows are not hashed.
  */
 const advance = Effect.fnUntraced(function*(options: Options) {
-  const { gate, raft, scans } = options
+  const { gate, progress, raft, scans } = options
   const { own, record } = gate
   if (record === undefined || record.phase === "settled") return
   const [{ id, leader, members }, others] = [yield* raft.status, yield* versionsOf(raft)]
   const isUniform = others.every((each) => each === own.sqlite)
+  // Ranges from a time of mixed versions do not count for the last comparison.
+  const resumable = progress.select(`${record.since} ${record.phase} ${isUniform ? own.sqlite : "mixed"}`)
   if (leader !== id || record.phase === "verified" && !isUniform) return
   // Unchecked rows must not win the comparison only because the other members are down.
   const rivals = record.unchecked > 0 ? Voting.votersIn(members).filter((each) => each !== id) : []
   const isUnopposed = () => rivals.length > 0 && rivals.every((each) => gate.standings.get(each) === "silent")
+  // The next leader continues the scan.
+  const deposed = Effect.repeat(Effect.delay(raft.status, pollInterval / 10), { until: ({ leader }) => leader !== id })
   const scan = Effect.raceFirst(
-    Effect.as(gate.until(isUnopposed), false),
-    Effect.as(RangeVerify.scan(scans, rangeBytes), true)
+    Effect.as(Effect.raceFirst(gate.until(isUnopposed), deposed), false),
+    Effect.as(RangeVerify.scan(scans, rangeBytes, resumable), true)
   )
   if (others.length > 0 && !(yield* scan)) return
   if (!(yield* Voting.awaitVerdict(gate))) return

@@ -1,5 +1,5 @@
 /**
- * Streams and checks a file database in a dedicated process. See `files/snapshotReader.ts`.
+ * Streams, hashes and checks a file database in a dedicated process. See `files/snapshotReader.ts`.
  *
  * Usually the writer freezes the main file (it checkpoints, then blocks further checkpoints), and commands continue
  * while the process starts. If an older reader prevents the checkpoint, or the last snapshot failed, commands wait
@@ -9,6 +9,7 @@ import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
+import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Database, Described } from "../database/database.ts"
 import type { SnapshotReader } from "../files/snapshotReader.ts"
@@ -60,7 +61,7 @@ export class SnapshotProcesses {
   #mayFreeze = true
   /** The process of the last snapshot, until its stream starts. The node may never consume the stream. */
   #unread: WorkerClient | undefined
-  #opening: Effect.Effect<unknown> = Effect.void
+  readonly #opening = new Set<Fiber.Fiber<unknown>>()
 
   constructor(options: Options) {
     this.#options = options
@@ -71,8 +72,8 @@ export class SnapshotProcesses {
     return this.#running.size > 0
   }
 
-  /** Waits until the last snapshot has opened the file or failed to. The file may then be replaced. */
-  readonly untilOpen: Effect.Effect<void> = Effect.suspend(() => Effect.asVoid(this.#opening))
+  /** Waits until every capture has opened the file or failed to. The file may then be replaced. */
+  readonly untilOpen: Effect.Effect<void> = Effect.suspend(() => Effect.asVoid(Fiber.awaitAll([...this.#opening])))
 
   /**
    * Captures the current state. No command may be applied until this effect ends. The stream dies if the file is
@@ -83,6 +84,14 @@ export class SnapshotProcesses {
     this.#unread = worker
     const taking = Effect.andThen(abandoned === undefined ? Effect.void : this.#stop(abandoned), this.#capture(worker))
     return Effect.onError(taking, (cause) => this.#fail(worker, cause))
+  })
+
+  /** Captures the current state like `take`. The returned effect hashes its pages, and then ends the capture. */
+  readonly capturePages: Effect.Effect<Effect.Effect<string>, never, Scope> = Effect.gen({ self: this }, function*() {
+    const worker = yield* Effect.acquireRelease(Effect.sync(() => this.#start()), (worker) => this.#stop(worker))
+    const orFail = <A>(work: Effect.Effect<A>) => Effect.onError(work, (cause) => this.#fail(worker, cause))
+    const { locate } = yield* orFail(this.#open(worker, true))
+    return Effect.tap(orFail(Effect.andThen(locate, callOf(worker)("digest"))), this.#stop(worker))
   })
 
   /** Runs the integrity check on the current state, and returns its finding. */
@@ -96,16 +105,16 @@ export class SnapshotProcesses {
     Effect.forEach([...this.#running.keys()], (worker) => this.#stop(worker), { discard: true })
   )
 
-  readonly #capture = Effect.fnUntraced({ self: this }, function*(worker: WorkerClient) {
+  /** Holds the current state for a process, which can read its pages after `locate`. */
+  readonly #open = Effect.fnUntraced({ self: this }, function*(worker: WorkerClient, mayFreeze: boolean) {
     const [{ writer }, reader, id] = [this.#options, callOf(worker), this.#running.get(worker) ?? 0]
     const described = yield* writer("describe")
     const onCorrupt = this.#options.corruptionReporter()
-    const isFrozen = this.#mayFreeze && (yield* writer("freeze", id))
-    // Disable freezing until a snapshot succeeds, so that the retry of a failed snapshot does not freeze the file.
-    this.#mayFreeze = false
+    const isFrozen = mayFreeze && (yield* writer("freeze", id))
     // The detached fiber cannot leak: it ends when the process exits, if not earlier.
     const opening = yield* Effect.forkDetach(Effect.exit(reader("open", isFrozen)))
-    this.#opening = Fiber.await(opening)
+    this.#opening.add(opening)
+    opening.addObserver(() => this.#opening.delete(opening))
     const open = Effect.flatMap(
       Effect.flatten(Fiber.join(opening)),
       (index) =>
@@ -115,6 +124,14 @@ export class SnapshotProcesses {
     )
     const frames = isFrozen ? { checkpointed: 0, total: 0 } : yield* Effect.andThen(open, writer("checkpoint"))
     const locate = Effect.andThen(isFrozen ? open : Effect.void, reader("locate", frames))
+    return { described, id, isFrozen, locate, onCorrupt }
+  })
+
+  readonly #capture = Effect.fnUntraced({ self: this }, function*(worker: WorkerClient) {
+    const [{ writer }, reader, mayFreeze] = [this.#options, callOf(worker), this.#mayFreeze]
+    // Disable freezing until a snapshot succeeds, so that the retry of a failed snapshot does not freeze the file.
+    this.#mayFreeze = false
+    const { described, id, isFrozen, locate, onCorrupt } = yield* this.#open(worker, mayFreeze)
     const pages = Stream.paginate(
       undefined,
       () => Effect.map(reader("next"), (bytes) => [[bytes], bytes.length > 0 ? Option.some(undefined) : Option.none()])

@@ -56,7 +56,8 @@ it.effect("members exchange their SQLite versions", () =>
           "sql-format": "4",
           "sql-vacuum": "1",
           "sql-verify-range": "1",
-          "sql-compare": "1"
+          "sql-compare": "1",
+          "sql-pages": "1"
         }
         assert.deepStrictEqual(peers.map((peer) => peer.attributes), [attributes, attributes])
       })

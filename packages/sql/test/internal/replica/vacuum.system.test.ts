@@ -21,6 +21,7 @@ import { clientOf, serve } from "../../route.ts"
 import { startMember } from "../../singleMember.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
 import { createDocs } from "../files/corruption.ts"
+import { inVirtualTime, makeCluster } from "../runtimes/mixedCluster.ts"
 
 const thinOut = "DELETE FROM docs WHERE id % 100 <> 0"
 const rowIds = "SELECT rowid AS n FROM docs"
@@ -165,6 +166,27 @@ it("a member that has no space for the copy rejects the command and continues", 
   assert.include(summarize(vacuumed), "disk is full")
   assert.strictEqual(one.value("SELECT count(*) FROM docs"), 12)
 })
+
+it.effect.each([1, 2, 3])(
+  "if %i disks fill during the rewrite, no member is rebuilt, and a repeat aligns them",
+  (count) =>
+    inVirtualTime(Effect.gen(function*() {
+      const { everywhere, logged, node } = yield* makeCluster({ n1: 15, n2: 15, n3: 15 })
+      const { sql } = node("n1")
+      yield* sql.unsafe(`CREATE INDEX i ON t (n); ${createDocs}; ${thinOut}; CREATE TABLE last (n)`)
+      using restore = vi.spyOn(MemoryStore.prototype, "replacement")
+      using compact = vi.spyOn(MemoryStore.prototype, "compact")
+      for (let left = count; left > 0; left--) compact.mockImplementationOnce(() => assert.fail("the disk is full"))
+      yield* Effect.ignore(sql`VACUUM`)
+      yield* Effect.delay(sql`INSERT INTO t VALUES (1, 1); CREATE TABLE later (n UNIQUE)`, 2000)
+      assert.deepStrictEqual(yield* everywhere("SELECT n FROM t"), [[1], [1], [1]])
+      assert.isEmpty(restore.mock.calls)
+      assert.lengthOf(logged(/disk is full.*run VACUUM again/), count)
+      yield* sql`VACUUM`
+      const [first, ...others] = yield* everywhere("SELECT rowid, * FROM sqlite_schema")
+      assert.deepStrictEqual(others, [first, first])
+    }))
+)
 
 it.live("the command is not proposed while a member has not announced support", () =>
   Effect.gen(function*() {

@@ -19,9 +19,9 @@ interface Member {
 
 /** An ID that starts with `w` is a witness. On a member of version `n`, the SQL function `digits()` returns `n`. */
 export const makeCluster = Effect.fnUntraced(
-  function*(versions: Record<string, number>, { featureLevel = 2, isShared = false } = {}) {
+  function*(versions: Record<string, number>, { featureLevel = 2, isShared = false, delay = 0 } = {}) {
     const members = Object.keys(versions).map((id) => ({ id, address: id, isWitness: id.startsWith("w") }))
-    const [network, outer] = [MemoryNetwork.make(), yield* Effect.scope]
+    const [network, outer] = [MemoryNetwork.make({ delay: [delay, delay] }), yield* Effect.scope]
     const disks: Record<string, ReturnType<typeof MemoryStorage.makeDisk>> = {}
     const files = new Map<string, Uint8Array>()
     const nodes: Record<string, Member> = {}
