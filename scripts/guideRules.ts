@@ -9,7 +9,7 @@ const taskPages: Readonly<Record<string, number>> = {
   "running-nodes": 750,
   "virtual-time": 650,
   "data-modeling": 1200,
-  reads: 350,
+  reads: 375,
   watching: 550,
   "background-work": 900,
   outbox: 650,

@@ -31,6 +31,14 @@ export const reads: ReadonlyArray<Row> = [
     removes: "confirms its leadership with a quorum"
   },
   {
+    name: "any-request-confirms-the-leader",
+    file: "raft/ReadIndex.ts",
+    find: " && Quorum.isMajority(Log.membership(log), [id, from])",
+    replace: "",
+    removes: "skips the round for a follower's read only if the two nodes form a quorum",
+    test: "packages/raft/test/engine/rules/reads/ReadIndex.test.ts"
+  },
+  {
     name: "read-before-it-is-applied",
     file: "raft/readQueue.ts",
     find: "const ready = this.pendingReads.filter(this.isReady)",

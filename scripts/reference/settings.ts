@@ -44,8 +44,10 @@ const sectionOf = ([name = ""]: Row): string => {
 }
 
 export const settingTables = (): Tables => {
-  // The node sets `dropsFirstEntry` itself.
-  const engine = read("raft/src/engine/data/Settings", "Settings").filter(([name]) => name !== "`dropsFirstEntry`")
+  const setByNode = ["`countsReadRequests`", "`dropsFirstEntry`"]
+  const engine = read("raft/src/engine/data/Settings", "Settings").filter(([name]) =>
+    !setByNode.some((each) => each === name)
+  )
   const config = [...engine, ...read("raft/src/RaftConfig")]
   const node = [...read("node/src/internal/settings"), ...read("node/src/RaftNode", "StartOptions")]
   const clients = "raft/src/internal/hosting/clientLayers"

@@ -26,6 +26,37 @@ describe("a read on a follower", () => {
       }
     })))
 
+  it.effect.each([{ voters: 3, expected: 2 }, { voters: 5, expected: 10 }])(
+    "takes $expected messages among $voters voters",
+    ({ expected, voters }) =>
+      seeded(Effect.gen(function*() {
+        let received = 0
+        const nodes = yield* TestNodes.make({
+          ids: Array.from({ length: voters }, (_, i) => `n${i + 1}`),
+          transport: (_id, _disk, transport) => ({
+            ...transport,
+            join: (self, receive) =>
+              transport.join(self, (...arrival) => {
+                received++
+                receive(...arrival)
+              })
+          })
+        })
+        const { raft } = follower(nodes, yield* nodes.awaitLeader)
+        yield* TestClock.adjust(1000)
+        const counts: Array<number> = []
+
+        for (let i = 0; i < 3; i++) {
+          received = 0
+          assert.deepStrictEqual(yield* elapse(raft.read("count"), 30), Exit.succeed(0))
+          counts.push(received)
+        }
+
+        // The median leaves out a read that coincides with a heartbeat.
+        assert.strictEqual(counts.toSorted((a, b) => a - b)[1], expected)
+      }))
+  )
+
   it.effect("waits until the follower has persisted and applied the entries", () =>
     seeded(Effect.gen(function*() {
       const slow = new Set<string>()

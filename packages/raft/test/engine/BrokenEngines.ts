@@ -48,6 +48,16 @@ const votesTwice: Reduce = (state, inputs) => {
   return Engine.stepAll(forgets ? { ...state, votedFor: undefined, leader: undefined } : state, inputs)
 }
 
+/** Checks a read request against the new voters only. */
+const readsWithoutOldVoters: Reduce = (state, inputs) => {
+  const incoming = { ...Log.membership(state.log), outgoing: [] }
+  const skipRound = (message: Message.Message): Message.Message =>
+    message._tag === "RequestRead" && Quorum.isMajority(incoming, [state.id, message.from])
+      ? { ...message, isOptimistic: true }
+      : message
+  return Engine.stepAll(state, rewritten(inputs, skipRound))
+}
+
 /** Persists the term without the vote. */
 const forgetsVotes = mappingOutputs((output) =>
   output._tag === "Write" && output.hardState?.votedFor !== undefined && output.append === undefined
@@ -387,6 +397,12 @@ export const engines: ReadonlyArray<Broken> = [
     reduce: storesBeforeTheDisk,
     where: Configurations.snapshotsOnSlowDisks,
     violation: /acknowledged snapshot bytes/
+  },
+  {
+    bug: "lets a read request confirm the leader without the old voters",
+    reduce: readsWithoutOldVoters,
+    where: Configurations.readRequestsWhenDeposed,
+    violation: /a read includes all entries committed before it started/
   },
   {
     bug: "applies uncommitted entries",

@@ -84,7 +84,7 @@ const configFor = (machine: StateMachine["Service"], config: Config): Config & S
 }
 
 /** Opens the storage, and starts the engine from the recovered state. */
-const recover = Effect.fnUntraced(function*(options: Options, settings: Config, clock: EngineClock) {
+const recover = Effect.fnUntraced(function*(options: Options, config: Config, clock: EngineClock) {
   const { attributes: { version }, bootstrap, cluster, id } = options
   const storage = yield* Storage
   const disk = yield* UniqueIds.generateNumber(`the disk of ${id}`)
@@ -99,6 +99,7 @@ const recover = Effect.fnUntraced(function*(options: Options, settings: Config, 
   const origin = yield* UniqueIds.generateNumber(`a cluster that ${id} founds`, 2)
   const now = clock.now()
   const stored = { incarnation, recovered, applied: partSet.find(machine)?.stored() }
+  const settings = { ...config, countsReadRequests: true }
   const started = Engine.start({ id, settings, seed, now, ...stored, drawn: origin, ...bootstrapOptions })
   const warning = ignoredBootstrapWarning(started[0], bootstrap)
   if (warning !== undefined) yield* Effect.logWarning(warning)

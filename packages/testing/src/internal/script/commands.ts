@@ -2,6 +2,7 @@
  * The script commands.
  *
  *   settings electionTimeout=500 …      before the nodes
+ *   settings countsReadRequests=true    before the nodes: a follower's read request can confirm the leader
  *   disks named                         before the nodes: enable disk IDs
  *   origins drawn · reads n3 format 0   before the nodes: enable cluster IDs; n3 reads only the older log format
  *   node n1 n2 n3* n4^2 [joins] [voters= term= vote= log= members= commit= snapshot= first=]

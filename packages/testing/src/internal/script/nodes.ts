@@ -27,12 +27,15 @@ const node: Command = (context, { options, words }) => {
   }
 }
 
+const parseSetting = (name: string, text: string): number | boolean => {
+  if (Object.hasOwn(Settings.defaults, name)) return Notation.parseTime(text)
+  if (name !== "countsReadRequests") throw new Error(`unknown setting "${name}"`)
+  if (text !== "true" && text !== "false") throw new Error(`${name} must be true or false, got "${text}"`)
+  return text === "true"
+}
+
 const settings: Command = ({ cluster }, { options }) => {
-  const changed = Object.entries(cluster.settings).map(([name, value]) =>
-    [name, Notation.parseTime(options.get(name) ?? String(value))] as const
-  )
-  const unknown = [...options.keys()].find((name) => !Object.hasOwn(Settings.defaults, name))
-  if (unknown !== undefined) throw new Error(`unknown setting "${unknown}"`)
+  const changed = Array.from(options, ([name, text]) => [name, parseSetting(name, text)] as const)
   cluster.settings = { ...cluster.settings, ...Object.fromEntries(changed) }
 }
 

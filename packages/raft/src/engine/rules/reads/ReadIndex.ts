@@ -17,6 +17,7 @@ import * as Membership from "../../data/membership/Membership.ts"
 import type { ReadReply, RequestRead } from "../../data/Message.ts"
 import { type Next, next, send } from "../../data/Next.ts"
 import type { Output } from "../../data/Output.ts"
+import * as Quorum from "../../data/Quorum.ts"
 import {
   type Asker,
   type ForwardedRead,
@@ -64,6 +65,13 @@ const confirmByRound = (state: State<Leader>, read: number, asker: Asker | undef
 }
 
 /**
+ * Whether a request confirms this leader without a round. Its sender was in this term after the read had arrived, which
+ * is all that an acknowledgement would prove. If the two nodes form a quorum, no later term had a leader at that time.
+ */
+const isConfirmedBy = ({ commit, id, log, role, settings }: State<Leader>, { from }: RequestRead): boolean =>
+  settings.countsReadRequests === true && commit >= role.since && Quorum.isMajority(Log.membership(log), [id, from])
+
+/**
  * Handles a read index request from another node. With a lease, the leader replies immediately and need not send the
  * lease's expiry time.
  */
@@ -71,7 +79,7 @@ export const onRequestRead = (before: State<Leader>, request: RequestRead): Next
   const { from, read, round: nonce } = request
   const [state, validUntil] = skipRound(before, request)
   const asker: Asker = { id: from, round: nonce }
-  if (state.now < validUntil) {
+  if (state.now < validUntil || isConfirmedBy(state, request)) {
     return next(sendCommitNow(state), readReply(state, asker, read, readIndex(state)))
   }
   const isDuplicate = state.role.reads.some((each) =>

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { type Message, type Output, type State } from "effect-raft/engine"
+import { Log, type Membership, type Message, type Output, type State } from "effect-raft/engine"
 import {
   accepted,
   append,
@@ -9,6 +9,7 @@ import {
   granted,
   leading,
   leasing,
+  membership,
   messages,
   node,
   outputLines,
@@ -202,6 +203,46 @@ describe("a leader that receives a read index request", () => {
     const [own] = read(requested[0], 4)
 
     assert.include(outputLines(receiveMessage(own, append("n2", 2, [1, 1]))[1]), "read #4 failed")
+  })
+
+  describe("and counts it towards the quorum", () => {
+    const settings = { countsReadRequests: true }
+    const counting = receiveMessage(leading({ settings }), accepted("n2", 1, 1))[0]
+    const repliesAtOnce = (state: State.State, fields: Partial<Message.RequestRead> = {}) =>
+      messages(receiveMessage(state, request(fields))[1]).some(({ _tag }) => _tag === "ReadReply")
+    const five = ["n1", "n2", "n3", "n4", "n5"]
+
+    it("replies without a round, also to a duplicate", () => {
+      const [after, outputs] = receiveMessage(counting, request())
+
+      assert.deepStrictEqual(outputLines(outputs), ["→ n3 ReadReply #5 at 1"])
+      assert.deepStrictEqual(receiveMessage(after, request())[1], outputs)
+    })
+
+    it("does not reply before it has committed in its term", () => {
+      assert.isFalse(repliesAtOnce(leading({ settings })))
+    })
+
+    it("does not reply to a request from another term", () => {
+      for (const term of [0, 2]) assert.isFalse(repliesAtOnce(counting, { term }))
+    })
+
+    it.each<[string, Partial<Membership.Membership>, boolean]>([
+      ["two voters", { voters: ["n1", "n3"] }, true],
+      ["four voters", { voters: five.slice(0, 4) }, false],
+      ["five voters", {}, false],
+      ["a demoted sender", { voters: ["n1", "n2", "n4"] }, false],
+      ["a demoted leader", { voters: ["n2", "n3", "n4"] }, false],
+      ["a learner of a sole voter", { voters: ["n1"] }, true],
+      ["a majority of the new voters only", { voters: ["n1", "n3"], outgoing: five }, false],
+      ["a majority of the old voters only", { outgoing: ["n1", "n2", "n3"] }, false],
+      ["both majorities", { voters: ["n1", "n3", "n4"], outgoing: ["n1", "n2", "n3"] }, true]
+    ])("uses its latest membership: %s", (_, change, isQuorum) => {
+      const entry = { index: 2, membership: { ...membership(five), ...change } }
+      const log = Log.append(counting.log, [{ start: 2, term: 1 }], 2, [entry])
+
+      assert.strictEqual(repliesAtOnce({ ...counting, log }), isQuorum)
+    })
   })
 })
 

@@ -17,6 +17,64 @@ export const reads: Configuration = {
   isOrdered: true
 }
 
+const countingRequests = "settings countsReadRequests=true"
+
+/**
+ * A follower's request confirms the leader, and may be overtaken or duplicated.
+ *
+ * @category configurations
+ * @since 0.7.0
+ */
+export const readRequests: Configuration = {
+  name: "read-requests",
+  about: "reordered and duplicated read requests confirm the leader while leaders change",
+  setup: [countingRequests, ...led],
+  allowance: { timeouts: 1, repetitions: 1, reads: 1 },
+  readers: "all"
+}
+
+/**
+ * The quorum changes, or leadership is transferred, while a request is in flight.
+ *
+ * @category configurations
+ * @since 0.7.0
+ */
+export const readRequestsInChanges: Configuration = {
+  name: "read-requests-change",
+  about: "read requests confirm the leader during a demotion or a leadership transfer",
+  setup: [countingRequests, ...led],
+  allowance: { reads: 1 },
+  wishes: ["change ? demote n3", "transfer ? to n2 within 1"],
+  isOrdered: true,
+  readers: "all"
+}
+
+/**
+ * n1 and n2 are a quorum of the new voters only. The other old voters have elected n3 without their knowledge.
+ *
+ * @category configurations
+ * @since 0.7.0
+ */
+export const readRequestsWhenDeposed: Configuration = {
+  name: "read-requests-joint",
+  about: "a deposed leader receives read requests in a joint configuration",
+  setup: [
+    countingRequests,
+    "node n1 n2 n3 n4 n5",
+    "timeout n1",
+    "deliver",
+    ...["n3", "n4", "n5"].map((id) => `cut n1→${id} ${id}→n1 ${id}→n2`),
+    "change n1 replace n1,n2",
+    "deliver",
+    "timeout n3",
+    "deliver",
+    "heal"
+  ],
+  allowance: { heartbeats: 1, reads: 1 },
+  isOrdered: true,
+  readers: "all"
+}
+
 /**
  * A leader serves lease reads while other nodes are elected.
  *
