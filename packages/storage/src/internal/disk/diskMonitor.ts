@@ -26,6 +26,12 @@ const maxMisses = 2
 /** The free space that a node needs in addition to its current size: one more WAL segment. */
 const reserve = 64 * 1024 * 1024
 
+/**
+ * While the data keeps its size and `ampleBytes` are spare, the free space is measured in one of `idleChecks` checks.
+ * Each file system call wakes two threads, and measuring and pruning take up to four calls.
+ */
+const [ampleBytes, idleChecks] = [1024 * 1024 * 1024, 10] as const
+
 export interface Watched {
   /**
    * The file currently being written. When this returns a different object, the monitor assumes that the storage has
@@ -71,18 +77,37 @@ export const spaceOf = (free: number, size: number): Space => ({
 
 const inMebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024)} MiB`
 
+type Warn = (message: string) => Effect.Effect<void>
+
+const makeSpaceCheck = ({ prune = Effect.void, size }: Watched, warn: Warn) => {
+  let [checkedSize, skipsLeft] = [0, 0]
+  return Effect.fnUntraced(function*(path: string | undefined) {
+    if (skipsLeft-- > 0 && size() === checkedSize) return
+    yield* prune
+    if (path === undefined) return
+    const free = yield* (yield* FreeBytes)(path)
+    checkedSize = size()
+    skipsLeft = spaceOf(free, checkedSize).spare >= ampleBytes ? idleChecks - 1 : 0
+    if (free >= reserve + checkedSize) return
+    const usage = `this node's data uses ${inMebibytes(checkedSize)}`
+    yield* warn(
+      `the disk is almost full: ${inMebibytes(free)} free, and ${usage}. Free up space, or the node will stop`
+    )
+  })
+}
+
 /** Runs until the data file is lost, then fails. Calls `warn` on every check that finds too little free space. */
 export const run = (
-  { file, prune = Effect.void, size }: Watched,
-  warn: (message: string) => Effect.Effect<void>
+  storage: Watched,
+  warn: Warn
 ): Effect.Effect<never, StorageError> =>
   Effect.gen(function*() {
-    const freeBytesAt = yield* FreeBytes
+    const checkSpace = makeSpaceCheck(storage, warn)
     let watched: ReturnType<Watched["file"]>
     let expectedId: string | undefined
     let misses = 0
     while (true) {
-      const current = file()
+      const current = storage.file()
       const actualId = current && (yield* fileIdOf(current.path))
       // If the first check could not read the file's ID, take the ID from the next check that finds the file.
       if (current !== watched || (expectedId === "unknown" && actualId !== undefined)) {
@@ -99,14 +124,7 @@ export const run = (
           new Error(`${detail} while the node was using it, so its writes are lost`)
         )
       }
-      yield* prune
-      const free = current === undefined ? Number.POSITIVE_INFINITY : yield* freeBytesAt(current.path)
-      if (free < reserve + size()) {
-        const usage = `this node's data uses ${inMebibytes(size())}`
-        yield* warn(
-          `the disk is almost full: ${inMebibytes(free)} free, and ${usage}. Free up space, or the node will stop`
-        )
-      }
+      yield* checkSpace(current?.path)
       yield* Effect.sleep(interval)
     }
   })

@@ -33,6 +33,28 @@ describe("the disk monitor", () => {
     }))
 
   it.effect.each([
+    { node: "an idle node with ample space", free: 1e10, growth: 0, expected: 2 },
+    { node: "an idle node with little space", free: 1e9, growth: 0, expected: 20 },
+    { node: "a node whose data grows", free: 1e10, growth: 1, expected: 20 }
+  ])(
+    "prunes and measures $expected times in 20 checks on $node",
+    ({ expected, free, growth }) =>
+      Effect.gen(function*() {
+        const file = { path: tmpdir() }
+        let [checks, prunes, measurements] = [0, 0, 0]
+        const sleep = () => ++checks < 20 ? Effect.void : Effect.interrupt
+        const clock: Clock.Clock = Object.create(yield* Clock.Clock, { sleep: { value: sleep } })
+        const watched = { file: () => file, size: () => checks * growth, prune: Effect.sync(() => void prunes++) }
+        yield* DiskMonitor.run(watched, () => Effect.void).pipe(
+          Effect.provideService(Clock.Clock, clock),
+          Effect.provideService(DiskMonitor.FreeBytes, () => Effect.as(Effect.sync(() => measurements++), free)),
+          Effect.exit
+        )
+        assert.deepStrictEqual([prunes, measurements], [expected, expected])
+      })
+  )
+
+  it.effect.each([
     { system: "virtiofs", stats: { bavail: 10, bsize: 1024 * 1024, frsize: 4096 } },
     { system: "a runtime without frsize", stats: { bavail: 10, bsize: 4096 } }
   ])("counts free blocks in their own unit on $system", ({ stats }) =>
