@@ -132,8 +132,13 @@ export class Inbox {
     const inputs: Array<Input> = []
     if (this.newestWrite > 0) inputs.push({ _tag: "Persisted", now, write: this.newestWrite })
     if (this.newestApplied > 0) inputs.push({ _tag: "Applied", now, index: this.newestApplied })
-    for (const [to, from] of this.entriesUnsent) inputs.push({ _tag: "Unsent", now, to, from })
-    for (const [to, offset] of this.chunksUnsent) inputs.push({ _tag: "ChunkUnsent", now, to, offset })
+    // Check the sizes first, because iterating or clearing even an empty map allocates.
+    if (this.entriesUnsent.size + this.chunksUnsent.size > 0) {
+      for (const [to, from] of this.entriesUnsent) inputs.push({ _tag: "Unsent", now, to, from })
+      for (const [to, offset] of this.chunksUnsent) inputs.push({ _tag: "ChunkUnsent", now, to, offset })
+      this.entriesUnsent.clear()
+      this.chunksUnsent.clear()
+    }
     if (this.taken !== undefined) inputs.push({ _tag: "SnapshotTaken", now, ...this.taken })
     this.messages.forEach((arrival, i) => inputs.push(received(arrival, -1 - i, now)))
     if (this.peersDown.size > 0) {
@@ -146,9 +151,6 @@ export class Inbox {
     this.taken = undefined
     this.messages = []
     this.bytes = 0
-    // Check the size first, because clearing even an empty map allocates a new table.
-    if (this.entriesUnsent.size > 0) this.entriesUnsent.clear()
-    if (this.chunksUnsent.size > 0) this.chunksUnsent.clear()
     return inputs
   }
 

@@ -121,6 +121,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     },
     release: (write) => {
       persisted = write
+      if (held.length === 0) return
       const released = held
       held = released.filter((output) => output.after > write)
       for (const output of released) if (output.after <= write) transmit(output.to, output.message)
