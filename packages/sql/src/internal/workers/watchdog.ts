@@ -2,8 +2,8 @@
  * The watchdog thread of a worker process. `node:sqlite` cannot interrupt a statement, so a statement may never return
  * to the main thread's event loop.
  *
- * The watchdog reports long calls to the node, and kills the process when the node requests a kill or exits. The main
- * thread publishes its current call in shared memory, which costs no system call.
+ * The watchdog reports a long call when the node requests a report, and kills the process when the node requests a kill
+ * or exits. The main thread publishes its current call in shared memory, which costs no system call.
  */
 import { Worker } from "node:worker_threads"
 import { descriptors } from "./frames.ts"
@@ -21,15 +21,12 @@ export interface Progress {
   readonly isKilled: boolean
 }
 
-/** The interval between reports, in milliseconds. */
-const interval = 50
-
 const [idle, killed] = [0n, -1n] as const
 
 /**
- * To request a kill, the node sends a line with a call ID. The process is killed only if it is still in that call. A
- * pause of the whole process adds at most one second to a call's reported duration. The source is a string, so that the
- * thread needs no file.
+ * To request a report, the node sends an empty line. To request a kill, it sends a line with a call ID. The process is
+ * killed only if it is still in that call. A pause of the whole process adds at most one second to a call's reported
+ * duration. The source is a string, so that the thread needs no file.
  */
 const source = `
 const state = require("node:worker_threads").workerData
@@ -45,10 +42,11 @@ reports.on("error", () => {})
 const report = (progress, done) => reports.write(JSON.stringify(progress) + "\\n", done)
 kills.on("error", kill).on("end", kill)
 require("node:readline").createInterface({ input: kills }).on("line", (line) => {
+  if (line === "") return check()
   if (Atomics.compareExchange(state, 0, BigInt(line), ${killed}n) !== BigInt(line)) return
   report({ ...last, id: Number(line), isKilled: true }, kill)
 })
-setInterval(() => {
+const check = () => {
   const [id, entry, now] = [Number(Atomics.load(state, 0)), Number(Atomics.load(state, 1)), performance.now()]
   const isSame = id > 0 && id === last.id && entry === last.entry
   last = { id, entry, millis: isSame ? last.millis + Math.min(now - checkedAt, 1000) : 0, isKilled: false }
@@ -56,7 +54,7 @@ setInterval(() => {
   const replay = Atomics.load(state, 2)
   if (!isSame || replay !== statement.replay) statement = { replay, start: last.millis }
   if (isSame) report({ ...last, statement: { millis: last.millis - statement.start, isReplay: replay > 0n } })
-}, ${interval})`
+}`
 
 export class Watchdog {
   /** The ID of the running call, the log index that it is applying, and the number of its replayed statement or 0. */

@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process"
 import type { Socket } from "node:net"
 import { createInterface } from "node:readline"
 import { Readable } from "node:stream"
+import { setTimeout } from "node:timers"
 import type { Row } from "../protocol/statement.ts"
 import { version as sqliteVersion } from "../runtimes/runtime.ts"
 import * as Frames from "./frames.ts"
@@ -25,7 +26,9 @@ export interface WorkerProcess {
   /** Kills the process if it is still running this call. */
   readonly killDuring: (id: number) => void
   readonly kill: () => void
-  /** Sets whether the process keeps the node's event loop alive. */
+  /**
+   * Sets whether calls are in flight. If so, the process reports its progress, and keeps the node's event loop alive.
+   */
   readonly keepAlive: (isKept: boolean) => void
 }
 
@@ -65,6 +68,28 @@ const receive = (socket: Socket, onMessage: Events["onMessage"]): void => {
   socket.on("data", Frames.decoder<ReadonlyArray<Parameters<typeof handle>[0]>>((all) => all.forEach(handle)))
 }
 
+/** The interval between the watchdog's reports, in milliseconds. */
+const reportInterval = 50
+
+/**
+ * Requests reports while the process is busy, so that the watchdog of an idle process never wakes. Returns the function
+ * that sets whether it is busy. A new process is, because it gets the calls of its predecessor.
+ */
+const requestReports = (watchdog: Socket | undefined): (isBusy: boolean) => void => {
+  let [isBusy, isScheduled] = [true, true]
+  const timer = setTimeout(() => {
+    isScheduled = isBusy
+    if (!isBusy) return
+    watchdog?.write("\n")
+    timer.refresh()
+  }, reportInterval).unref()
+  return (value) => {
+    isBusy = value
+    if (isBusy && !isScheduled) timer.refresh()
+    isScheduled ||= isBusy
+  }
+}
+
 export const start = (role: Role, { onExit, onMessage, onProgress }: Events): WorkerProcess => {
   const input = WorkerSources.get()
   const child = spawn(executable(), [...argumentsOf(role), sqliteVersion, JSON.stringify(role)], {
@@ -81,6 +106,7 @@ export const start = (role: Role, { onExit, onMessage, onProgress }: Events): Wo
   const responses = socketOf(child, Frames.descriptors.responses)
   const kills = socketOf(child, Frames.descriptors.kills)
   const progress = socketOf(child, Frames.descriptors.progress)
+  const setBusy = requestReports(kills)
   let errorOutput = ""
   errors?.on("data", (chunk) => errorOutput = `${errorOutput}${chunk}`.slice(0, maxErrorOutput))
   if (responses !== undefined) receive(responses, onMessage)
@@ -91,6 +117,7 @@ export const start = (role: Role, { onExit, onMessage, onProgress }: Events): Wo
   // After `exit`, keep the event loop alive until `close`, which fires once the last response has been read.
   child.on("exit", () => [errors, calls, responses, kills, progress].forEach((socket) => socket?.ref()))
   child.on("close", (code, signal) => {
+    setBusy(false)
     const [error] = /^.*\b\w*error\b[ :].*$/im.exec(errorOutput) ?? []
     onExit(`${signal ?? `exit code ${code}`}${error === undefined ? "" : `, ${error}`}`)
   })
@@ -101,6 +128,10 @@ export const start = (role: Role, { onExit, onMessage, onProgress }: Events): Wo
       child.ref()
       child.kill("SIGKILL")
     },
-    keepAlive: (isKept) => isKept ? child.ref() : child.unref()
+    keepAlive: (isKept) => {
+      setBusy(isKept)
+      if (isKept) child.ref()
+      else child.unref()
+    }
   }
 }
