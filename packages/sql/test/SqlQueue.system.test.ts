@@ -7,6 +7,8 @@ import { Effect, Fiber, Layer, Schema, String } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
 import { join } from "node:path"
+import { vi } from "vitest"
+import { ApplyPipeline } from "../src/internal/workers/applyPipeline.ts"
 import { backends } from "./backends.ts"
 import { clientOf, serve } from "./route.ts"
 import { startMember } from "./singleMember.ts"
@@ -31,6 +33,24 @@ it.live("a member with a file and an HTTP client receive each other's jobs", () 
       yield* Effect.delay(from.offer("a"), 300)
       expect(yield* Fiber.join(worker)).toBe("a")
     }
+  }))
+
+it.live("a member with a waiting worker applies jobs promptly, but buffers other writes", () =>
+  Effect.gen(function*() {
+    const sql = yield* startMember({ file: join(yield* temporaryDirectory, "app.db") })
+    const queue = yield* queueOn(sql)
+    yield* sql`CREATE TABLE orders (n)`
+    yield* Effect.forkChild(Effect.forever(queue.take(Effect.succeed)))
+    using send = vi.spyOn(ApplyPipeline.prototype, "send")
+    const isObserved = (text: string) => {
+      const [pipeline] = send.mock.contexts
+      const command = send.mock.calls.flatMap(([all]) => all).find(({ payload }) => Buffer.from(payload).includes(text))
+      return pipeline instanceof ApplyPipeline ? command && pipeline.isObserved(command) : undefined
+    }
+    const writes = Effect.all([sql`INSERT INTO orders VALUES (1)`, queue.offer("a receipt")])
+    yield* Effect.repeat(writes, { until: () => isObserved("orders") === false, times: 100 })
+    yield* Effect.repeat(writes, { until: () => isObserved("a receipt") === true, times: 100 })
+    expect(["orders", "a receipt"].map(isObserved)).toEqual([false, true])
   }))
 
 it.live("an HTTP client polls one queue although its own offers keep another busy", () =>

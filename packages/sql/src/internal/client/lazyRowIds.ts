@@ -88,7 +88,7 @@ export class LazyRowIds {
     transaction.base = 0
   }
 
-  /** `resultSets` has one result for each lazy step. */
+  /** `resultSets` has one result for each lazy step, or none if the IDs are known to be unchanged. */
   onCommit(resultSets: ReadonlyArray<ResultSet>): void {
     // A write that was interrupted just after it ran is a step too, but is not in `#writes`.
     const written = new Map(this.#transaction.steps.filter(isLazy).map((step, at) => [step, resultSets[at]?.written]))

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { redact } from "../observability/redaction.ts"
 import { isLazy } from "../protocol/resultDigest.ts"
-import type { Command, Outcome, Request, Step } from "../protocol/statement.ts"
+import type { Command, FormatVersion, Outcome, Reply, Request, ResultSet, Step } from "../protocol/statement.ts"
 
 /** The statements that a transaction has executed so far. */
 export interface TransactionState {
@@ -18,7 +18,7 @@ export interface Executed {
   readonly resultDigest: string
   /** Whether the statement ended the transaction. */
   readonly hasEnded: boolean
-  /** Whether the commit is certain to succeed, provided that no other command precedes it. */
+  /** Whether the commit is certain to succeed with the row IDs returned so far, if no other command precedes it. */
   readonly isFinal: boolean
   /** The milliseconds that the statement took, and that each replay of it takes again. */
   readonly replayCost: number
@@ -34,9 +34,11 @@ export interface Predecessors {
 export const predecessorFailed = "an earlier transaction of the same turn"
 
 /** Whether two statements are identical. The seed should suffice, but a remote client could reuse one. */
-const isSame = (one: Request, other: Request | undefined): boolean =>
+const isSame = (one: Step, other: Step | undefined): boolean =>
   one.seed === other?.seed && one.sql === other.sql && one.at === other.at && one.form === other.form &&
-  one.bigints === other.bigints && isDeepStrictEqual(one.params, other.params)
+  one.bigints === other.bigints && isLazy(one) === isLazy(other) && isDeepStrictEqual(one.params, other.params)
+
+const isWriteResult = (outcome: Outcome): outcome is ResultSet => "rows" in outcome && outcome.written !== undefined
 
 /** An optimistic transaction that this node is executing. */
 export class OpenTransaction implements TransactionState {
@@ -50,8 +52,10 @@ export class OpenTransaction implements TransactionState {
    * every member validate every result.
    */
   readsInternals = false
-  /** Whether the reply to its commit has row IDs, and so is not known in advance. */
-  hasLazyStep: boolean
+  /** The outcomes of the steps with a lazy digest, from their latest execution. */
+  lazyOutcomes: Array<Outcome> = []
+  /** Whether a replay may have assigned other row IDs than the client has. The client then needs the commit's reply. */
+  hasMovedRowIds = false
   /** Set during a statement. Results on top of predecessors hold at no applied index, so `base` becomes 0. */
   predecessors: ReadonlyArray<OpenTransaction> = []
   /** Whether the log has delivered its commit. */
@@ -59,9 +63,22 @@ export class OpenTransaction implements TransactionState {
 
   constructor({ base, ignoresForeignKeys, steps }: TransactionState) {
     this.steps = [...steps]
-    this.hasLazyStep = steps.some(isLazy)
     this.base = base
     this.ignoresForeignKeys = ignoresForeignKeys
+  }
+
+  onReplay(lazyOutcomes: Array<Outcome>): void {
+    this.hasMovedRowIds ||= lazyOutcomes.length > 0 && !isDeepStrictEqual(lazyOutcomes, this.lazyOutcomes)
+    this.lazyOutcomes = lazyOutcomes
+  }
+
+  /**
+   * The reply that the other members compute for its commit. Undefined if a remote client has sent a lazy digest for a
+   * step that cannot have one.
+   */
+  replyAt(version: FormatVersion): Reply | undefined {
+    const resultSets = version >= 5 ? this.lazyOutcomes.filter(isWriteResult) : []
+    return resultSets.length === this.steps.filter(isLazy).length ? { resultSets } : undefined
   }
 
   follows(others: ReadonlyArray<OpenTransaction | undefined>): boolean {

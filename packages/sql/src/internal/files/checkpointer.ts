@@ -27,6 +27,12 @@ const dueFrames = 1000
  */
 const retryAt = (frames: number): number => frames + Math.max(250, frames / 8)
 
+/** While commits extend the WAL, the frames that a poll has verified are verified again after this many polls. */
+const pollsPerFullCheck = 15
+
+const framesAdded = (before: WalIndex | undefined, { salt, total }: WalIndex): number =>
+  Math.max(0, total - (salt === before?.salt ? before.total : 0))
+
 export class Checkpointer {
   readonly #file: string
   readonly #database: DatabaseSync
@@ -43,8 +49,14 @@ export class Checkpointer {
   #copied = 0
   /** The applied index at the last commit. */
   #committed = 0
-  /** The stamp of the WAL at the last `poll`. */
-  #polled: string | undefined
+  /** The WAL index at the last commit. */
+  #lastCommit: WalIndex | undefined
+  /** The number of frames that commits have added since `takeWrittenBytes`. */
+  #writtenFrames = 0
+  /** The WAL at the last `poll`. */
+  #polled: { readonly stamp: string | undefined; readonly index: WalIndex } | undefined
+  /** The number of polls since the first one that left out old frames of a changed WAL. */
+  #partialPolls = 0
 
   constructor(file: string, database: DatabaseSync, guard: FileGuard) {
     this.#file = file
@@ -71,6 +83,13 @@ export class Checkpointer {
     return wal.readIndex().total * wal.frameBytes
   }
 
+  /** The size of the frames that commits have added since the last call. */
+  takeWrittenBytes(): number {
+    const frames = this.#writtenFrames
+    this.#writtenFrames = 0
+    return frames * this.#guard.wal.frameBytes
+  }
+
   /** Throws `FileReplaced` if the guard, or any earlier check, has found damage. */
   check(): void {
     if (this.#damage !== undefined) throw this.#damage
@@ -90,11 +109,19 @@ export class Checkpointer {
     this.#verifyFrames(Math.max(0, index.total - Math.ceil(maxBytes / wal.frameBytes)), index)
   }
 
-  /** Like `verify`, but reads no frames if nothing has written to the WAL since the last poll. */
+  /**
+   * Like `verify`, but reads no frames if nothing has written to the WAL since the last poll. If commits explain the
+   * change, it reads only their frames, until a full check is due.
+   */
   poll(maxBytes: number): void {
-    const stamp = this.#guard.wal.readStamp()
-    this.verify(stamp === this.#polled ? 0 : maxBytes)
-    this.#polled = stamp
+    const { wal } = this.#guard
+    const [stamp, index] = [wal.readStamp(), wal.readIndex()]
+    const added = framesAdded(this.#polled?.index, index)
+    if (added > 0 || this.#partialPolls > 0) this.#partialPolls++
+    const isFull = added === 0 && stamp !== this.#polled?.stamp || this.#partialPolls >= pollsPerFullCheck
+    this.verify(isFull ? maxBytes : Math.min(maxBytes, added * wal.frameBytes))
+    if (isFull) this.#partialPolls = 0
+    this.#polled = { stamp, index }
   }
 
   /** Copies as much of the WAL as the readers allow. The connection must not be in a transaction. */
@@ -149,6 +176,8 @@ export class Checkpointer {
     const index = this.#guard.wal.readIndex()
     this.#verifyCopied(index)
     this.#committed = applied
+    this.#writtenFrames += framesAdded(this.#lastCommit, index)
+    this.#lastCommit = index
     const [{ salt, total }, last] = [index, this.#lastAttempt]
     if (total > 0 && salt !== this.#boundSalt) this.#bindWal(salt)
     if (total < dueFrames || salt === last?.salt && total < retryAt(last.total)) return

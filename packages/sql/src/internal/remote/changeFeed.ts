@@ -37,9 +37,16 @@ export class ChangeFeed {
   #namesLength = 0
   #revision = 0
   #forgotten = 0
+  /** Called at the start of each poll. */
+  onPoll: (() => void) | undefined
 
   constructor(id: string) {
     this.#id = id
+  }
+
+  /** Whether a poll may be waiting for the next change. */
+  get isAwaited(): boolean {
+    return this.#next !== undefined
   }
 
   record(tables: ReadonlyArray<string>): void {
@@ -60,9 +67,10 @@ export class ChangeFeed {
 
   /** Returns the changes after `cursor`. If there are none, waits up to `maxWait` for one. */
   poll(cursor: string): Effect.Effect<Changes> {
-    const awaitChange = Effect.suspend(() =>
-      cursor === this.#cursor ? Deferred.await(this.#next ??= Deferred.makeUnsafe()) : Effect.void
-    )
+    const awaitChange = Effect.suspend(() => {
+      this.onPoll?.()
+      return cursor === this.#cursor ? Deferred.await(this.#next ??= Deferred.makeUnsafe()) : Effect.void
+    })
     return Effect.map(Effect.timeoutOption(awaitChange, maxWait), () => this.#after(cursor))
   }
 

@@ -43,6 +43,7 @@ import * as ReaderCount from "../workers/readerCount.ts"
 import * as Timeout from "../workers/statementTimeout.ts"
 import { withNotices } from "./blockingNotices.ts"
 import { LogBinding } from "./logBinding.ts"
+import * as ObservedTables from "./observedTables.ts"
 import { observe } from "./observers.ts"
 import * as Replica from "./openReplica.ts"
 import * as Retention from "./retention.ts"
@@ -79,7 +80,9 @@ const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runti
   const reservations = yield* Reservations.make(options)
   const slowApply = new SlowApply(yield* Clock.Clock)
   const feed = yield* ChangeFeed.make
-  const database = Machine.make(replica, (tables) => {
+  const observedTables = replica.pipeline && (yield* ObservedTables.make(replica.pipeline, call, reactivity, feed))
+  const database = Machine.make(replica, (tables, hasChangedSchema) => {
+    if (hasChangedSchema) observedTables?.onSchemaChange()
     feed.record(tables)
     reactivity.invalidateUnsafe(tables)
   })

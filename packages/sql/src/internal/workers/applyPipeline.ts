@@ -5,8 +5,10 @@
  * busy machine would apply one command at a time. The writer handles calls in order, so each call sees the effects of
  * all earlier calls.
  *
- * On a follower, most commands have no local caller. They are buffered for `maxBufferDelay` or until a local request
- * needs them, and then share one call and one SQLite commit. Each of those costs more than applying a command.
+ * Most commands have no caller that waits for the writer. They are buffered until the next call, and then share one
+ * message and one SQLite commit. Each of those costs more than applying a command. That call comes from a local
+ * request, or within a second from the poll of `FileHealth`. Commands that a subscriber may observe wait only for
+ * `flushDelay`.
  */
 import type { Command } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
@@ -18,8 +20,11 @@ import { effectOf, type Resume } from "./workerClient.ts"
 /** Backpressure limits: the node waits when more bytes or Raft batches than this are not applied yet. */
 const [maxBytes, maxBatches] = [4 * 1024 * 1024, 64] as const
 
-/** The maximum time that commands are buffered, in milliseconds. */
-const maxBufferDelay = 20
+/** A flush is due at this many bytes or Raft batches, so that a query never waits for a long backlog. */
+const [dueBytes, dueBatches] = [256 * 1024, 16] as const
+
+/** How long further commands can join a flush that is due, in milliseconds. */
+const flushDelay = 20
 
 /** The placeholder reply of a pipelined command. `reply` waits until the writer has applied it. */
 export class Pending {
@@ -60,7 +65,7 @@ const resultAt = (applied: Effect.Effect<Applied>, offset: number) =>
 
 export class ApplyPipeline {
   readonly #apply: Apply
-  readonly #hasBuffered = Latch.makeUnsafe()
+  readonly #isDue = Latch.makeUnsafe()
   #buffered: Buffered | undefined
   #bytes = 0
   #batches = 0
@@ -69,6 +74,8 @@ export class ApplyPipeline {
   #last: Group | undefined
   /** The error that stopped the database, such as a full disk. */
   failure: string | undefined
+  /** Whether a subscriber may be waiting for the command's changes. See `replica/observedTables.ts`. */
+  isObserved: (command: Command) => boolean = () => false
 
   constructor(apply: Apply, timeout = Number.POSITIVE_INFINITY) {
     this.#timeout = timeout
@@ -91,11 +98,11 @@ export class ApplyPipeline {
     })
   }
 
-  /** A background loop that flushes the buffered commands that no local caller is waiting for. */
+  /** A background loop that runs the flushes that are due. */
   readonly run: Effect.Effect<never> = Effect.forever(Effect.gen({ self: this }, function*() {
-    yield* this.#hasBuffered.await
-    yield* Effect.sleep(maxBufferDelay)
-    this.#hasBuffered.closeUnsafe()
+    yield* this.#isDue.await
+    yield* Effect.sleep(flushDelay)
+    this.#isDue.closeUnsafe()
     this.flush()
   }))
 
@@ -113,12 +120,14 @@ export class ApplyPipeline {
     this.#last = buffered.group
     buffered.batches++
     this.#batches++
-    this.#hasBuffered.openUnsafe()
     const applied = this.#await(buffered.group)
-    return commands.map((command) => {
+    const results = commands.map((command) => {
       this.#bytes += command.payload.length
       return resultAt(applied, buffered.commands.push(command) - 1)
     })
+    const isLarge = this.#batches >= dueBatches || this.#bytes >= dueBytes
+    if (!this.#isDue.isOpen() && (isLarge || commands.some(this.isObserved))) this.#isDue.openUnsafe()
+    return results
   }
 
   /** Sends the buffered commands. It must precede every other call to the writer, which would overtake them. */

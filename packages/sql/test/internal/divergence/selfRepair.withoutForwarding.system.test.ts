@@ -43,6 +43,8 @@ it.live.each([
       WITH RECURSIVE s(i) AS (SELECT -50 UNION ALL SELECT i + 1 FROM s WHERE i < 50) REPLACE INTO t SELECT i, i FROM s`))
     const { applied } = yield* raft.status
     yield* eventually(Effect.map(follower.raft.status, (status) => status.applied >= applied))
+    // A query brings the follower's file up to date.
+    yield* eventually(Effect.isSuccess(follower.sql`SELECT count(*) FROM t`))
 
     if (!isOnline) yield* Scope.close(follower.scope, Exit.void)
     const other = new DatabaseSync(follower.file, { timeout: 5000 })

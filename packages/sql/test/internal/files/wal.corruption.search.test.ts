@@ -269,6 +269,21 @@ it.effect.each(Object.entries(indexDamages))("damage to the WAL index: %s", ([, 
   })
 })
 
+it.effect.each([1, 15])(
+  "polls read only new frames, and find damage to old ones despite %i commits",
+  (commits) =>
+    forSeeds(1, ({ file, one }) => {
+      one.database.pollWal(Infinity)
+      damages.flip(`${file}-wal`, 100)
+      for (let poll = 0; poll < 13; poll++) {
+        if (poll < commits) one.run("UPDATE t SET n = n + 1")
+        one.database.pollWal(Infinity)
+      }
+      assert.throws(() => one.database.pollWal(Infinity), FileReplaced)
+      one.database.close()
+    })
+)
+
 it.effect("a poll reads the WAL again only after a write to it", () =>
   forSeeds(1, ({ file, one: { database } }) => {
     using isIntact = vi.spyOn(WalFile.prototype, "isIntact")

@@ -22,9 +22,10 @@ const make = (failure?: { thrown: string }) => {
   return { counts, received, pipeline, send }
 }
 
-it.effect("commands that no caller waits for are buffered for 20 ms", () =>
+it.effect("commands that only a subscriber waits for are buffered for 20 ms", () =>
   Effect.gen(function*() {
     const { counts, pipeline, send } = make()
+    pipeline.isObserved = () => true
     yield* Effect.forkChild(pipeline.run)
     for (const round of [1, 2]) {
       assert.lengthOf([1, 2, 3].map(() => send()), 3)
@@ -36,6 +37,24 @@ it.effect("commands that no caller waits for are buffered for 20 ms", () =>
       assert.deepStrictEqual(counts, { done: 3 * round, flushes: round })
     }
   }))
+
+it.effect.each<[string, number, number]>([
+  ["bytes", 4, 64 * 1024],
+  ["batches", 16, 1]
+])(
+  "commands that nothing waits for are buffered until they have enough %s",
+  ([, count, size]) =>
+    Effect.gen(function*() {
+      const { counts, pipeline, send } = make()
+      yield* Effect.forkChild(pipeline.run)
+      for (let sent = 0; sent < count; sent++) {
+        assert.strictEqual(counts.flushes, 0)
+        assert.isDefined(send(size))
+        yield* TestClock.adjust(50)
+      }
+      assert.deepStrictEqual(counts, { done: count, flushes: 1 })
+    })
+)
 
 it.effect("commands are flushed immediately if a caller or a query waits for them", () =>
   Effect.gen(function*() {
