@@ -55,7 +55,7 @@ export class Checkpointer {
   #writtenFrames = 0
   /** The WAL at the last `poll`. */
   #polled: { readonly stamp: string | undefined; readonly index: WalIndex } | undefined
-  /** The number of polls since the first one that left out old frames of a changed WAL. */
+  /** The number of polls in a row that have left out old frames of a changed WAL. */
   #partialPolls = 0
 
   constructor(file: string, database: DatabaseSync, guard: FileGuard) {
@@ -111,16 +111,17 @@ export class Checkpointer {
 
   /**
    * Like `verify`, but reads no frames if nothing has written to the WAL since the last poll. If commits explain the
-   * change, it reads only their frames, until a full check is due.
+   * change, it reads only their frames, until the commits pause or a full check is due.
    */
   poll(maxBytes: number): void {
     const { wal } = this.#guard
     const [stamp, index] = [wal.readStamp(), wal.readIndex()]
     const added = framesAdded(this.#polled?.index, index)
-    if (added > 0 || this.#partialPolls > 0) this.#partialPolls++
-    const isFull = added === 0 && stamp !== this.#polled?.stamp || this.#partialPolls >= pollsPerFullCheck
+    const isFull = added > 0
+      ? ++this.#partialPolls >= pollsPerFullCheck
+      : this.#partialPolls > 0 || stamp !== this.#polled?.stamp
     this.verify(isFull ? maxBytes : Math.min(maxBytes, added * wal.frameBytes))
-    if (isFull) this.#partialPolls = 0
+    if (isFull || added === index.total) this.#partialPolls = 0
     this.#polled = { stamp, index }
   }
 

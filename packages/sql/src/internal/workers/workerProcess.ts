@@ -1,10 +1,10 @@
 /** One operating system process that runs `worker.ts`. */
+import * as Effect from "effect/Effect"
 import { MixedScheduler } from "effect/Scheduler"
 import { type ChildProcess, spawn } from "node:child_process"
 import type { Socket } from "node:net"
 import { createInterface } from "node:readline"
 import { Readable } from "node:stream"
-import { setTimeout } from "node:timers"
 import type { Row } from "../protocol/statement.ts"
 import { version as sqliteVersion } from "../runtimes/runtime.ts"
 import * as Frames from "./frames.ts"
@@ -73,20 +73,22 @@ const reportInterval = 50
 
 /**
  * Requests reports while the process is busy, so that the watchdog of an idle process never wakes. Returns the function
- * that sets whether it is busy. A new process is, because it gets the calls of its predecessor.
+ * that sets whether it is busy.
  */
 const requestReports = (watchdog: Socket | undefined): (isBusy: boolean) => void => {
-  let [isBusy, isScheduled] = [true, true]
-  const timer = setTimeout(() => {
-    isScheduled = isBusy
-    if (!isBusy) return
-    watchdog?.write("\n")
-    timer.refresh()
-  }, reportInterval).unref()
+  let [isBusy, isRunning] = [false, false]
+  const request = Effect.sync(() => {
+    if (isBusy) watchdog?.write("\n")
+    else isRunning = false
+  })
+  const step = Effect.delay(request, reportInterval)
+  const requests = Effect.whileLoop({ while: () => isRunning, body: () => step, step: () => {} })
   return (value) => {
     isBusy = value
-    if (isBusy && !isScheduled) timer.refresh()
-    isScheduled ||= isBusy
+    if (!isBusy || isRunning) return
+    isRunning = true
+    // A root fiber has the system clock, as the process does. It ends within one interval of the last call.
+    Effect.runFork(requests)
   }
 }
 
@@ -107,6 +109,8 @@ export const start = (role: Role, { onExit, onMessage, onProgress }: Events): Wo
   const kills = socketOf(child, Frames.descriptors.kills)
   const progress = socketOf(child, Frames.descriptors.progress)
   const setBusy = requestReports(kills)
+  // A new process gets the calls of its predecessor.
+  setBusy(true)
   let errorOutput = ""
   errors?.on("data", (chunk) => errorOutput = `${errorOutput}${chunk}`.slice(0, maxErrorOutput))
   if (responses !== undefined) receive(responses, onMessage)

@@ -269,16 +269,17 @@ it.effect.each(Object.entries(indexDamages))("damage to the WAL index: %s", ([, 
   })
 })
 
-it.effect.each([1, 15])(
-  "polls read only new frames, and find damage to old ones despite %i commits",
-  (commits) =>
+it.effect.each([{ polls: 2, goesOn: false }, { polls: 14, goesOn: true }])(
+  "old frames are verified when commits pause, or at the 15th poll: %j",
+  ({ goesOn, polls }) =>
     forSeeds(1, ({ file, one }) => {
       one.database.pollWal(Infinity)
       damages.flip(`${file}-wal`, 100)
-      for (let poll = 0; poll < 13; poll++) {
-        if (poll < commits) one.run("UPDATE t SET n = n + 1")
+      for (let poll = 0; poll < polls; poll++) {
+        one.run("UPDATE t SET n = n + 1")
         one.database.pollWal(Infinity)
       }
+      if (goesOn) one.run("UPDATE t SET n = n + 1")
       assert.throws(() => one.database.pollWal(Infinity), FileReplaced)
       one.database.close()
     })
