@@ -98,6 +98,7 @@ it.live("a member that has finished a skipped entry rebuilds its database", () =
     const rows = Effect.orElseSucceed(finisher.sql`SELECT n FROM t`.values, () => [])
     assert.deepStrictEqual(yield* rows, [[1]])
     yield* (yield* connect(nodes)).node(leader!).skipEntry!(index)
+    yield* until(stuckAlarms(stuck[0]!), ({ length }) => length === 0)
     yield* stuck[0]!.sql`INSERT INTO t VALUES ('later')`
     yield* until(rows, (found) => JSON.stringify(found) === `[["later"]]`)
   }).pipe(Effect.scoped))
