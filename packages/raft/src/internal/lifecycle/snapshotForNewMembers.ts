@@ -4,11 +4,16 @@
  * Suppose that a node charges 100, takes a snapshot, and restarts with a handler that adds a tax. Its replay check
  * starts at the snapshot, so it notices nothing. Two new members that replayed the whole log would charge 120, and
  * outvote it.
+ *
+ * A recent snapshot also saves time. The log grows to the size of the last snapshot, and replaying small commands takes
+ * several times as long as copying as many bytes of state.
  */
 import * as Effect from "effect/Effect"
 import * as Log from "../../engine/data/Log.ts"
 import { type Change, isMember } from "../../engine/data/membership/Membership.ts"
+import * as Sizes from "../../engine/data/Sizes.ts"
 import { isLeader, type State } from "../../engine/data/State.ts"
+import { firstKept, isSending } from "../../engine/rules/snapshots/Compaction.ts"
 import { type Fatal, MembershipError } from "../../RaftError.ts"
 import type { Applier } from "../driver/applier.ts"
 import { isSoleMember } from "../driver/health/stateHashes.ts"
@@ -20,11 +25,27 @@ const addsState = ({ log }: State, change: Change): boolean => {
   return listed.some(({ id, isWitness }) => isWitness !== true && !isMember(Log.membership(log), id))
 }
 
+/** A replay is long if its entries exceed both this fraction of the snapshot's size and this many bytes. */
+const [maxReplayFraction, minReplayBytes] = [1 / 4, 1024 * 1024] as const
+
+/** Whether a snapshot that starts now would save a new member a long replay. */
+const savesReplay = (state: State): boolean => {
+  const { applied, log, settings, snapshot, snapshotRequests, snapshotting } = state
+  const isAutomatic = Math.min(settings.snapshotBytes, settings.snapshotEntries) < Number.MAX_SAFE_INTEGER
+  const mustWait = snapshotting !== undefined || snapshotRequests.length > 0 || isSending(state)
+  // A member gets no snapshot while the log has its first entry.
+  const wouldBeSent = firstKept(state, applied) > 0
+  const limit = Math.max(minReplayBytes, maxReplayFraction * snapshot.size)
+  return isLeader(state) && isAutomatic && !mustWait && wouldBeSent &&
+    Sizes.exceed(log.sizes, snapshot.index, applied, limit)
+}
+
 /** A node that has just started has nothing new to write yet. These limit the wait for its replay. */
 const [retryDelay, maxAttempts] = [50, 100] as const
 
 /**
  * Takes a snapshot if the change would let a new member replay entries that an edited handler may apply differently.
+ * Also tries to take one if the replay would be long. The change does not depend on that snapshot's success.
  */
 export const ensure = Effect.fnUntraced(function*(
   current: { readonly state: State },
@@ -32,8 +53,9 @@ export const ensure = Effect.fnUntraced(function*(
   { replay, requiredSnapshot }: Pick<Applier, "replay" | "requiredSnapshot">,
   operations: Pick<AdminRequests, "snapshot">
 ): Effect.fn.Return<void, Fatal | MembershipError> {
-  if (replay === undefined || !addsState(current.state, change)) return
+  if (!addsState(current.state, change)) return
   const isNeeded = () => {
+    if (replay === undefined) return false
     const { state, state: { id, log } } = current
     // Any other node rejects the change.
     const mayLead = isLeader(state) || isSoleMember(Log.membership(log), id)
@@ -43,6 +65,9 @@ export const ensure = Effect.fnUntraced(function*(
     const detail =
       `a new member starts from a snapshot, but ${current.state.id} could not take one: ${reason}. Try again`
     return Effect.fail(new MembershipError({ reason: "Pending", detail }))
+  }
+  if (!isNeeded() && savesReplay(current.state)) {
+    yield* Effect.catchTag(operations.snapshot(), "Unknown", () => Effect.void)
   }
   for (let attempts = 0; isNeeded(); attempts++) {
     if (attempts === maxAttempts) return yield* reject()

@@ -1,8 +1,8 @@
-/** A sole node grows after an edit of its handler. The new members must get the state that it has served. */
+/** A sole node grows. The new members must get the state that it has served, and without a long replay. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
-import { MemoryNetwork, MemoryStorage, Raft, Replicated, Storage, Transport } from "effect-raft"
+import { MemoryNetwork, MemoryStorage, Raft, RaftConfig, Replicated, Storage, Transport } from "effect-raft"
 
 class Billing extends Replicated.Service<Billing>()("app/Billing", {
   state: Schema.Int,
@@ -80,3 +80,45 @@ it.effect("adding a member fails with the cause while the snapshot fails", () =>
     const error = yield* Effect.flip(grow(() => ({ takeSnapshot: () => Effect.die(new Error("the disk is full")) })))
     assert.match(String(error), /starts from a snapshot, but n1 could not take one: .*the disk is full/)
   }).pipe(inVirtualTime))
+
+class Notes extends Replicated.Service<Notes>()("app/Notes", {
+  state: Schema.String,
+  commands: { Set: Replicated.command({ payload: { text: Schema.String, copies: Schema.Int } }) },
+  queries: {}
+}) {}
+
+const notes = Notes.toLayer("", { Set: (_, { copies, text }) => [text.repeat(copies), undefined] })
+
+// The sizes of the state and the log are in units of 100 kB.
+it.effect.each([
+  { when: "the log exceeds a quarter of the snapshot", state: 60, log: 17, isTaken: true },
+  { when: "the log is below a quarter of the snapshot", state: 60, log: 13, isTaken: false },
+  { when: "the log is short", state: 1, log: 5, isTaken: false },
+  { when: "the member is a witness", state: 1, log: 13, isWitness: true, isTaken: false },
+  { when: "snapshots are off", state: 1, log: 13, config: { snapshotBytes: 0, snapshotEntries: 0 }, isTaken: false },
+  { when: "snapshots fail", state: 1, log: 13, fails: true, isTaken: false }
+])("a member is added if $when (new snapshot: $isTaken)", ({ config = {}, fails, isTaken, isWitness, log, state }) => {
+  let isFull = false
+  const storage = Effect.map(MemoryStorage.make(MemoryStorage.makeDisk()), (made): Storage.Storage["Service"] => ({
+    ...made,
+    takeSnapshot: (index, bytes) => isFull ? Effect.die(new Error("the disk is full")) : made.takeSnapshot(index, bytes)
+  }))
+  const node = notes({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }).pipe(
+    Layer.provide([
+      Layer.effect(Storage.Storage, storage),
+      Layer.succeed(Transport.Transport, MemoryNetwork.make()),
+      RaftConfig.layer(config)
+    ])
+  )
+  const set = (copies: number) => Notes.use((service) => service.Set({ text: "x".repeat(100_000), copies }))
+  return Effect.gen(function*() {
+    const raft = yield* Raft.Raft
+    const before = yield* Effect.andThen(set(state), snapshot)
+    yield* Effect.replicateEffect(set(1), log)
+    yield* Effect.sleep("1 second")
+    isFull = fails === true
+    yield* raft.addLearner({ id: "n2", address: "n2", ...isWitness && { isWitness } })
+    const status = yield* raft.status
+    assert.deepStrictEqual([status.members.length, status.snapshot >= before + log], [2, isTaken])
+  }).pipe(Effect.provide(node), inVirtualTime)
+})
