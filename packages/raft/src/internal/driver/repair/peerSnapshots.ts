@@ -18,6 +18,7 @@ import * as Stream from "effect/Stream"
 import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
 import { crc32, matches } from "../../../shared/Checksum.ts"
 import type { Notes } from "../../../Transport.ts"
+import * as Base64 from "../../primitives/base64.ts"
 import * as JsonChannel from "../peers/jsonChannel.ts"
 import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
 
@@ -50,7 +51,7 @@ const Chunk = Schema.Struct({
   checksum: Schema.Finite,
   offset: Schema.Natural,
   isVerified: Schema.optionalKey(Schema.Boolean),
-  bytes: Schema.Uint8ArrayFromBase64
+  bytes: Base64.Bytes
 })
 export type Chunk = typeof Chunk.Type
 

@@ -5,7 +5,7 @@ import { FixedMembers } from "../../../shared/FixedMembers.ts"
 import type { Connection, Contact, Notes } from "../../../Transport.ts"
 import * as Deadlines from "../../primitives/deadlines.ts"
 import { NodeConnections } from "../operator/nodeConnections.ts"
-import { decode, encode } from "../protocol/requestFraming.ts"
+import { decode, decodeWithAttachment, encode } from "../protocol/requestFraming.ts"
 import { type Attempt, cancelled, type Endpoints, type Failure, failureOf } from "./failover.ts"
 import type { MemberCache } from "./memberCache.ts"
 
@@ -14,6 +14,7 @@ const checkInterval = 500
 
 interface InFlight {
   readonly settle: (response: string) => void
+  readonly onAttachment: Attempt["onAttachment"]
   /** Fails the request if its connection is lost, and returns true in that case. */
   readonly failIfDisconnected: () => boolean
 }
@@ -41,8 +42,11 @@ export class TransportEndpoints implements Endpoints {
     this.deadlines = deadlines
     this.maxBytes = connection.maxEntryBytes ?? Number.POSITIVE_INFINITY
     notes.listen((message) => {
-      const response = decode(message)
-      if (response !== undefined) this.inFlight.get(response[0])?.settle(response[1])
+      const response = decode(message) ?? decodeWithAttachment(message)
+      if (response === undefined) return
+      const request = this.inFlight.get(response[0])
+      if (response.length === 3) request?.onAttachment?.(response[2])
+      request?.settle(response[1])
     })
   }
 
@@ -99,7 +103,7 @@ export class TransportEndpoints implements Endpoints {
     id: NodeId,
     number: number,
     message: Uint8Array,
-    { limit, maySend, onSend, timeout }: Attempt,
+    { limit, maySend, onAttachment, onSend, timeout }: Attempt,
     unsent: () => Effect.Effect<string | Failure>
   ): Effect.Effect<string | Failure> {
     return Effect.callback((resume) => {
@@ -132,7 +136,7 @@ export class TransportEndpoints implements Endpoints {
         cleanUp()
         resume(Effect.succeed(result))
       }
-      this.inFlight.set(number, { settle, failIfDisconnected })
+      this.inFlight.set(number, { settle, onAttachment, failIfDisconnected })
       waitUntil(limit)
       if (this.notes.send(id, message)) onSend()
       else {

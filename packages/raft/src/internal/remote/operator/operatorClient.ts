@@ -8,7 +8,7 @@ import { nowOf } from "../../../shared/Monotonic.ts"
 import type { Endpoints } from "../client/failover.ts"
 import { RetryPolicy } from "../client/retryPolicy.ts"
 import type { Operation } from "../protocol/operatorApi.ts"
-import { maxPayloadLength, Request, Response } from "../protocol/operatorMessages.ts"
+import { type Attached, maxPayloadLength, Request, Response } from "../protocol/operatorMessages.ts"
 
 const encode = Schema.encodeSync(Schema.fromJsonString(Request))
 const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Response))
@@ -37,7 +37,13 @@ export class Remote {
   /** Calls a read-only operation. The node may receive the request twice. */
   ask<P, A, E>(operation: Operation<P, A, E>, payload: P): Effect.Effect<A, E | Unreachable> {
     return this.#encode(operation, payload).pipe(
-      Effect.flatMap((encoded) => this.#sendWithRetry({ ask: operation.name, payload: encoded })),
+      Effect.flatMap((encoded) =>
+        this.#sendWithRetry({
+          ask: operation.name,
+          payload: encoded,
+          ...operation.attachment && { allowsAttachment: true }
+        })
+      ),
       Effect.flatMap((response) => this.#read(operation, response))
     )
   }
@@ -69,43 +75,57 @@ export class Remote {
   }
 
   /** Retries a request until there is a response or the node is certainly unreachable. */
-  readonly #sendWithRetry = Effect.fnUntraced({ self: this }, function*(request: Request) {
-    const text = encode(request)
-    const clock = yield* Clock.Clock
-    const attempts = new RetryPolicy()
-    let left = this.#timeout
-    let error = new Unreachable({ node: this.#name, reason: "Silent", detail: noResponse })
-    while (left > 0) {
-      let start = nowOf(clock)
-      const result = yield* this.#endpoints.request(this.#name, text, {
-        // Connecting has its own timeout, and does not count towards the response timeout.
-        connect: Number.POSITIVE_INFINITY,
-        limit: Math.min(left, attempts.limit("wait" in request ? request.wait : 0, text.length)),
-        timeout: left,
-        onSend: () => void (start = nowOf(clock))
-      })
-      if (typeof result === "string") {
-        const response = decode(result)
-        // Retry if the node is at capacity. That rejection is not final, because an earlier attempt may have started
-        // the change.
-        const isFull = "do" in request && Option.exists(response, (each) => "not" in each && each.not === "now")
-        if (Option.isSome(response) && !isFull) return response.value
-      } else if (result.isCertain && result.isTimeout !== true) return yield* Effect.fail(result.unreachable)
-      else if (result.unreachable.reason !== "Silent") error = result.unreachable
-      attempts.failed(typeof result === "string" ? {} : result)
-      yield* attempts.backOff(1, left)
-      left -= nowOf(clock) - start
+  readonly #sendWithRetry = Effect.fnUntraced(
+    { self: this },
+    function*(request: Request): Effect.fn.Return<Attached, Unreachable> {
+      const text = encode(request)
+      const clock = yield* Clock.Clock
+      const attempts = new RetryPolicy()
+      let left = this.#timeout
+      let error = new Unreachable({ node: this.#name, reason: "Silent", detail: noResponse })
+      while (left > 0) {
+        let start = nowOf(clock)
+        let attachment: Uint8Array | undefined
+        const result = yield* this.#endpoints.request(this.#name, text, {
+          // Connecting has its own timeout, and does not count towards the response timeout.
+          connect: Number.POSITIVE_INFINITY,
+          limit: Math.min(left, attempts.limit("wait" in request ? request.wait : 0, text.length)),
+          timeout: left,
+          onAttachment: (bytes) => void (attachment = bytes),
+          onSend: () => void (start = nowOf(clock))
+        })
+        if (typeof result === "string") {
+          const response = decode(result)
+          // Retry if the node is at capacity. That rejection is not final, because an earlier attempt may have started
+          // the change.
+          const isFull = "do" in request && Option.exists(response, (each) => "not" in each && each.not === "now")
+          if (Option.isSome(response) && !isFull) return { ...response.value, attachment }
+        } else if (result.isCertain && result.isTimeout !== true) return yield* Effect.fail(result.unreachable)
+        else if (result.unreachable.reason !== "Silent") error = result.unreachable
+        attempts.failed(typeof result === "string" ? {} : result)
+        yield* attempts.backOff(1, left)
+        left -= nowOf(clock) - start
+      }
+      return yield* Effect.fail(error)
     }
-    return yield* Effect.fail(error)
-  })
+  )
 
-  #read<P, A, E>({ error, success }: Operation<P, A, E>, response: Response): Effect.Effect<A, E | Unreachable> {
+  #read<P, A, E>(
+    { attachment, error, success }: Operation<P, A, E>,
+    response: Attached
+  ): Effect.Effect<A, E | Unreachable> {
     if ("not" in response) {
       const [reason, detail] = rejections[response.not]
       return this.#fail(reason, detail)
     }
     const undecodable = () => this.#fail("Version", "this version cannot decode its response")
-    if ("ok" in response) return Effect.catch(Schema.decodeUnknownEffect(success)(response.ok), undecodable)
+    if ("ok" in response) {
+      const result = Effect.catch(Schema.decodeUnknownEffect(success)(response.ok), undecodable)
+      const bytes = response.attachment
+      return attachment === undefined || bytes === undefined
+        ? result
+        : Effect.map(result, (value) => attachment.set(value, bytes))
+    }
     // Untested: this check only narrows the type.
     if (!("failed" in response)) return undecodable()
     return Effect.flatMap(Effect.catch(Schema.decodeUnknownEffect(error)(response.failed), undecodable), Effect.fail)

@@ -7,7 +7,7 @@ import * as Schema from "effect/Schema"
 import type { Notes } from "../../../Transport.ts"
 import * as UniqueIds from "../../primitives/uniqueIds.ts"
 import type { Operation } from "../protocol/operatorApi.ts"
-import { maxRequestLength, Request, Response } from "../protocol/operatorMessages.ts"
+import { type Attached, maxRequestLength, Request, Response } from "../protocol/operatorMessages.ts"
 import * as RequestFraming from "../protocol/requestFraming.ts"
 import { LoadShedding } from "../server/loadShedding.ts"
 
@@ -15,14 +15,14 @@ import { LoadShedding } from "../server/loadShedding.ts"
 export interface Handler {
   readonly name: string
   readonly changes: boolean
-  readonly run: (payload: unknown) => Effect.Effect<Response>
+  readonly run: (payload: unknown, allowsAttachment?: boolean) => Effect.Effect<Attached>
 }
 
 const notUnderstood: Response = { not: "understood" }
 const full: Response = { not: "now" }
 
 export const handle = <P, A, E>(
-  { changes, error, name, payload, success }: Operation<P, A, E>,
+  { attachment, changes, error, name, payload, success }: Operation<P, A, E>,
   run: (payload: P) => Effect.Effect<A, E>
 ): Handler => {
   const decode = Schema.decodeUnknownOption(payload)
@@ -31,12 +31,15 @@ export const handle = <P, A, E>(
   return {
     name,
     changes,
-    run: (json) =>
+    run: (json, allowsAttachment = false) =>
       Option.match(decode(json), {
         onNone: () => Effect.succeed(notUnderstood),
         onSome: (value) =>
           Effect.match(run(value), {
-            onSuccess: (result): Response => ({ ok: encodeSuccess(result) }),
+            onSuccess: (result): Attached =>
+              allowsAttachment && attachment !== undefined
+                ? { ok: encodeSuccess(attachment.set(result, new Uint8Array())), attachment: attachment.get(result) }
+                : { ok: encodeSuccess(result) },
             onFailure: (failure): Response => ({ failed: encodeError(failure) })
           })
       })
@@ -57,7 +60,9 @@ const limits = { maxRequests: 256, maxRequestBytes: 4 * maxRequestLength }
 const maxKeys = 64
 
 const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Request))
-const encode = Schema.encodeSync(Schema.fromJsonString(Response))
+const encodeText = Schema.encodeSync(Schema.fromJsonString(Response))
+const encode = ({ attachment, ...response }: Attached) =>
+  attachment === undefined ? encodeText(response) : { text: encodeText(response), attachment }
 
 /** Serves requests until the scope closes. Without `allowsChanges` it rejects mutating requests. */
 export const serve = Effect.fnUntraced(
@@ -97,10 +102,10 @@ export const serve = Effect.fnUntraced(
       )
     }
 
-    const respond = (request: Request): Effect.Effect<Response> => {
+    const respond = (request: Request): Effect.Effect<Attached> => {
       if ("open" in request) return open(request.open)
       if ("do" in request) return change(request)
-      return find(request.ask, false)?.run(request.payload) ?? Effect.succeed(notUnderstood)
+      return find(request.ask, false)?.run(request.payload, request.allowsAttachment) ?? Effect.succeed(notUnderstood)
     }
 
     yield* RequestFraming.serve(notes, (text) => {

@@ -22,6 +22,7 @@ import * as EventHistory from "../../observability/history/eventHistory.ts"
 import type { LeaderChange } from "../../observability/history/leaderHistory.ts"
 import * as Diagnostics from "../../observability/status/diagnostics.ts"
 import type { Status as NodeStatus } from "../../observability/status/status.ts"
+import * as Base64 from "../../primitives/base64.ts"
 
 /** A node operation, with the schemas of its payload, result and errors. */
 export interface Operation<P, A, E> {
@@ -31,6 +32,11 @@ export interface Operation<P, A, E> {
   readonly payload: Schema.Codec<P, unknown>
   readonly success: Schema.Codec<A, unknown>
   readonly error: Schema.Codec<E, unknown>
+  /** The bytes of a result that may travel as an attachment, which saves their encoding as Base64 and JSON. */
+  readonly attachment?: {
+    get(result: A): Uint8Array
+    set(result: A, bytes: Uint8Array): A
+  }
 }
 
 const Id = Schema.NonEmptyString
@@ -238,21 +244,24 @@ export const skipEntry = operation(
  * Reads a chunk of the snapshot. Each response identifies the snapshot, because a newer snapshot may replace it between
  * chunks.
  */
-export const readSnapshot = operation<ChunkRequest, ExportedChunk, Unreachable>(
-  "readSnapshot",
-  false,
-  Schema.Struct({ offset: Schema.Natural, length: Schema.Natural, exportId: Schema.optionalKey(Schema.Natural) }),
-  Schema.Struct({
-    snapshot: Schema.Struct({
-      ...Position.fields,
-      membership: Membership,
-      size: Schema.Natural,
-      checksum: Schema.Natural
+export const readSnapshot: Operation<ChunkRequest, ExportedChunk, Unreachable> = {
+  ...operation<ChunkRequest, ExportedChunk, Unreachable>(
+    "readSnapshot",
+    false,
+    Schema.Struct({ offset: Schema.Natural, length: Schema.Natural, exportId: Schema.optionalKey(Schema.Natural) }),
+    Schema.Struct({
+      snapshot: Schema.Struct({
+        ...Position.fields,
+        membership: Membership,
+        size: Schema.Natural,
+        checksum: Schema.Natural
+      }),
+      bytes: Base64.Bytes
     }),
-    bytes: Schema.Uint8ArrayFromBase64
-  }),
-  Unreachable
-)
+    Unreachable
+  ),
+  attachment: { get: ({ bytes }) => bytes, set: (chunk, bytes) => ({ ...chunk, bytes }) }
+}
 
 const PartRequest = Schema.Struct({ part: Schema.String, request: Schema.Json, by })
 export type PartRequest = typeof PartRequest.Type

@@ -23,7 +23,8 @@ const Name = Schema.String.check(Schema.isMaxLength(64))
 const maxWait = 10_000
 
 export const Request = Schema.Union([
-  Schema.Struct({ ask: Name, payload: Schema.Unknown }),
+  /** Older nodes ignore `allowsAttachment`, and send the whole result as JSON. */
+  Schema.Struct({ ask: Name, payload: Schema.Unknown, allowsAttachment: Schema.optionalKey(Schema.Boolean) }),
   Schema.Struct({ open: Name }),
   Schema.Struct({
     do: Name,
@@ -46,3 +47,6 @@ export const Response = Schema.Union([
   Schema.Struct({ not: Schema.Literals(["understood", "allowed", "now", "known"]) })
 ])
 export type Response = typeof Response.Type
+
+/** A response, and the raw bytes that follow its JSON. */
+export type Attached = Response & { readonly attachment?: Uint8Array | undefined }

@@ -2,9 +2,10 @@
  * Frames requests and responses as side-channel messages, and serves them on a member. The client side is
  * `transportEndpoints.ts`.
  *
- *     request number (4 bytes) │ UTF-8 body
+ *     request number (4 bytes) │ UTF-8 body │ optional: 0xFF │ attachment
  *
- * The client numbers its requests, and each response echoes the number.
+ * The client numbers its requests, and each response echoes the number. A response has an attachment of raw bytes only
+ * if the request allows it, because older clients cannot read one.
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -13,11 +14,24 @@ import type { Notes } from "../../../Transport.ts"
 
 const numberBytes = 4
 
-export const encode = (number: number, text: string): Uint8Array => {
+/** UTF-8 never contains this byte. */
+const separator = 0xff
+
+export interface WithAttachment {
+  readonly text: string
+  readonly attachment: Uint8Array
+}
+
+export const encode = (number: number, text: string, attachment?: Uint8Array): Uint8Array => {
   const body = Text.encode(text)
-  const message = new Uint8Array(numberBytes + body.length)
+  const end = numberBytes + body.length
+  const message = new Uint8Array(attachment === undefined ? end : end + 1 + attachment.length)
   new DataView(message.buffer).setUint32(0, number)
   message.set(body, numberBytes)
+  if (attachment !== undefined) {
+    message[end] = separator
+    message.set(attachment, end + 1)
+  }
   return message
 }
 
@@ -38,14 +52,30 @@ export const decode = (message: Uint8Array): readonly [number: number, text: str
   }
 }
 
+/** Decodes a response that `decode` rejects. The attachment is a copy, so that it can outlive the message. */
+export const decodeWithAttachment = (
+  message: Uint8Array
+): readonly [number: number, text: string, attachment: Uint8Array] | undefined => {
+  const end = message.indexOf(separator, numberBytes)
+  const head = end > numberBytes ? decode(message.subarray(0, end)) : undefined
+  return head && [...head, new Uint8Array(message.subarray(end + 1))]
+}
+
 /** Serves incoming requests until the scope closes. `handle` is responsible for limiting concurrency. */
-export const serve = Effect.fnUntraced(function*(notes: Notes, handle: (request: string) => Effect.Effect<string>) {
-  const fibers = yield* FiberSet.make()
-  const run = yield* FiberSet.runtime(fibers)()
-  notes.listen((message, from) => {
-    const request = decode(message)
-    if (request === undefined) return
-    const [number, text] = request
-    run(Effect.map(handle(text), (response) => void notes.send(from, encode(number, response))))
-  })
-})
+export const serve = Effect.fnUntraced(
+  function*(notes: Notes, handle: (request: string) => Effect.Effect<string | WithAttachment>) {
+    const fibers = yield* FiberSet.make()
+    const run = yield* FiberSet.runtime(fibers)()
+    notes.listen((message, from) => {
+      const request = decode(message)
+      if (request === undefined) return
+      const [number, text] = request
+      run(Effect.map(handle(text), (response) => {
+        notes.send(
+          from,
+          typeof response === "string" ? encode(number, response) : encode(number, response.text, response.attachment)
+        )
+      }))
+    })
+  }
+)

@@ -2,13 +2,14 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Membership } from "effect-raft/engine"
 import type { Notes } from "effect-raft/Transport"
+import type { Attempt } from "../../../../src/internal/remote/client/failover.ts"
 import { Remote } from "../../../../src/internal/remote/operator/operatorClient.ts"
 import * as OperatorHandlers from "../../../../src/internal/remote/operator/operatorHandlers.ts"
 import * as Functions from "../../../../src/internal/remote/protocol/operatorApi.ts"
-import { decode, encode } from "../../../../src/internal/remote/protocol/requestFraming.ts"
+import { decode, decodeWithAttachment, encode } from "../../../../src/internal/remote/protocol/requestFraming.ts"
 
 /** An operator connected to a stub node that records the arguments of each call. */
-const make = Effect.fnUntraced(function*(allowsChanges: boolean) {
+const make = Effect.fnUntraced(function*(allowsChanges: boolean, rewrite = (request: string) => request) {
   const calls: Array<unknown> = []
   const note = <A>(name: string, result: A) => (...args: ReadonlyArray<unknown>) =>
     Effect.sync(() => {
@@ -42,14 +43,22 @@ const make = Effect.fnUntraced(function*(allowsChanges: boolean) {
     listen: (receive) => void (deliver = receive)
   }
   yield* OperatorHandlers.serve(own, functions, allowsChanges)
+  const attachments: Array<Uint8Array> = []
   const endpoints = {
-    request: (_: string, request: string) =>
+    request: (_: string, request: string, { onAttachment }: Attempt) =>
       Effect.callback<string>((resume) => {
-        respond = (note) => resume(Effect.succeed(decode(note)?.[1] ?? ""))
-        deliver?.(encode(1, request), "operator", true)
+        respond = (note) => {
+          const response = decode(note) ?? decodeWithAttachment(note)
+          if (response?.length === 3) {
+            attachments.push(response[2])
+            onAttachment?.(response[2])
+          }
+          resume(Effect.succeed(response?.[1] ?? ""))
+        }
+        deliver?.(encode(1, rewrite(request)), "operator", true)
       })
   }
-  return { calls, remote: new Remote("n1", { endpoints, timeout: 1000 }) }
+  return { attachments, calls, remote: new Remote("n1", { endpoints, timeout: 1000 }) }
 })
 
 it.effect("an operator calls each node function with all of its arguments", () =>
@@ -104,4 +113,15 @@ it.effect("a read-only operator cannot download snapshots either", () =>
     ]
     for (const error of errors) assert.deepInclude(error, { _tag: "Unreachable", reason: "Forbidden" })
     assert.deepStrictEqual(calls, [["peers"]])
+  }))
+
+it.effect.each([
+  { field: "allowsAttachment", expected: [Uint8Array.of(7)] },
+  // An older operator omits the field, and an older node ignores it.
+  { field: "unknownField", expected: [] }
+])("a chunk is an attachment only if the request allows it: $field", ({ expected, field }) =>
+  Effect.gen(function*() {
+    const { attachments, remote } = yield* make(true, (request) => request.replace("allowsAttachment", field))
+    const { bytes } = yield* remote.ask(Functions.readSnapshot, { offset: 0, length: 1 })
+    assert.deepStrictEqual([bytes, attachments], [Uint8Array.of(7), expected])
   }))
