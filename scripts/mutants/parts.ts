@@ -45,8 +45,8 @@ export const parts: ReadonlyArray<Row> = [
   {
     name: "keepalive-ends-a-section",
     file: "raft/SnapshotSections.ts",
-    find: "chunk.length === 0 ? chunk : framed(chunk)",
-    replace: "framed(chunk)",
+    find: "size === 0 ? chunks : ",
+    replace: "",
     removes: "continues a snapshot section after an empty chunk",
     test: "packages/raft/test/internal/parts/partSnapshots.test.ts"
   },

@@ -72,9 +72,15 @@ export const recover = Effect.fnUntraced(function*(log: RetainedLog, options: Op
   const locating = RecoveryBase.locate(log, options.before, options.backup)
   const { bases, before, retained, warnings: ofLog } = yield* workspace.step("reading the log", locating)
   const file = workspace.path("replica")
-  const { base, replay, warnings: ofBase } = yield* RecoveryBase.restoreBase(workspace, retained, bases, before, file)
+  const { base, check, replay, warnings: ofBase } = yield* RecoveryBase.restoreBase(
+    workspace,
+    retained,
+    bases,
+    before,
+    file
+  )
   const ofReplay = yield* replayLog(workspace, { retained, replay, base, last: before - 1, file })
-  const { size, warnings } = yield* exportFile(workspace, file)
+  const { size, warnings } = yield* exportFile(workspace, file, check)
   const recovered: Recovered = { size, warnings: [...ofLog, ...ofBase, ...ofReplay, ...warnings], before, base }
   return recovered
 }, Effect.scoped)

@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
 import { exportFile } from "./internal/transfer/exportFile.ts"
 import * as Import from "./internal/transfer/importFile.ts"
+import { remainingCheck } from "./internal/transfer/remainingCheck.ts"
 import { extract } from "./internal/transfer/snapshotDatabase.ts"
 import { SqlFileError } from "./internal/transfer/sqlFileError.ts"
 import * as Workspace from "./internal/transfer/workspace.ts"
@@ -54,6 +55,20 @@ export const importFile = (source: string, { file, onProgress }: Target): Effect
   Effect.scoped(Effect.flatMap(Workspace.make(file, onProgress), (workspace) => Import.importFile(workspace, source)))
 
 /**
+ * Options for `exportSnapshot`.
+ *
+ * @category models
+ * @since 0.7.0
+ */
+export interface ExportOptions extends Target {
+  /**
+   * Returns `isStateChecked` of the backup's description, once the stream has been read. If it is true, indexes that
+   * were checked for the snapshot are not checked again.
+   */
+  readonly isStateChecked?: (() => boolean) | undefined
+}
+
+/**
  * Writes the database in a snapshot as a plain SQLite file, without internal tables. `snapshot` is the `bytes` of
  * `Backup.open` or of an operator's `readSnapshot`, from any version. The stream is not consumed unless the target can
  * be created.
@@ -63,13 +78,14 @@ export const importFile = (source: string, { file, onProgress }: Target): Effect
  */
 export const exportSnapshot = <E>(
   snapshot: Stream.Stream<Uint8Array, E>,
-  { file, onProgress }: Target
+  { file, isStateChecked, onProgress }: ExportOptions
 ): Effect.Effect<Created, SqlFileError | E> =>
   Effect.scoped(Effect.gen(function*() {
     const workspace = yield* Workspace.make(file, onProgress)
     const replica = workspace.path("replica")
-    if ((yield* extract(workspace, LogReplay.make(), snapshot, replica)) === undefined) {
+    const index = yield* extract(workspace, LogReplay.make(), snapshot, replica)
+    if (index === undefined) {
       return yield* new SqlFileError({ reason: "Source", detail: "the cluster's state contains no SQL database" })
     }
-    return yield* exportFile(workspace, replica)
+    return yield* exportFile(workspace, replica, remainingCheck(replica, index, isStateChecked?.()))
   }))

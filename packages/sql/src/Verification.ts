@@ -11,7 +11,9 @@ import type * as Stream from "effect/Stream"
 import { realpathSync } from "node:fs"
 import { join } from "node:path"
 import { sizeOfFile } from "./internal/files/inspectFile.ts"
+import type { Check } from "./internal/files/integrity.ts"
 import type { Examined, SnapshotReader } from "./internal/files/snapshotReader.ts"
+import { remainingCheck } from "./internal/transfer/remainingCheck.ts"
 import { extract } from "./internal/transfer/snapshotDatabase.ts"
 import { failed, type SqlFileError } from "./internal/transfer/sqlFileError.ts"
 import * as TaskProcess from "./internal/transfer/taskProcess.ts"
@@ -57,19 +59,35 @@ const reportOf = (file: string, { finding, found }: Examined): Report => {
   return { bytes, index, term, disk, problem: finding, ...(found.log ?? 0) < 0 && { isDiverged: true } }
 }
 
+const examine = (path: string, check: Check): Effect.Effect<Report, SqlFileError> =>
+  Effect.scoped(Effect.gen(function*() {
+    // Resolve symbolic links, because the WAL is next to the real file.
+    const file = yield* Effect.try({ try: () => realpathSync(path), catch: failed })
+    const call = yield* TaskProcess.start<SnapshotReader>({ file, writes: false, scans: true })
+    return reportOf(file, yield* call("examine", check))
+  }))
+
 /**
  * Checks a member's database file. The node may be running. Fails if the file cannot be read.
  *
  * @category constructors
  * @since 0.1.0
  */
-export const checkFile = (path: string): Effect.Effect<Report, SqlFileError> =>
-  Effect.scoped(Effect.gen(function*() {
-    // Resolve symbolic links, because the WAL is next to the real file.
-    const file = yield* Effect.try({ try: () => realpathSync(path), catch: failed })
-    const call = yield* TaskProcess.start<SnapshotReader>({ file, writes: false, scans: true })
-    return reportOf(file, yield* call("examine"))
-  }))
+export const checkFile = (path: string): Effect.Effect<Report, SqlFileError> => examine(path, "integrity_check")
+
+/**
+ * Options for `checkSnapshot`.
+ *
+ * @category models
+ * @since 0.7.0
+ */
+export interface Options {
+  /**
+   * The field of the backup's description. If it is true, all pages are checked, but indexes that were compared with
+   * their tables for the snapshot are not compared again. Default: `false`.
+   */
+  readonly isStateChecked?: boolean | undefined
+}
 
 /**
  * Checks the database in a snapshot, such as the `bytes` of `Backup.open`. Returns undefined if the snapshot has no
@@ -80,14 +98,15 @@ export const checkFile = (path: string): Effect.Effect<Report, SqlFileError> =>
  */
 export const checkSnapshot = <E>(
   snapshot: Stream.Stream<Uint8Array, E>,
-  directory: string
+  directory: string,
+  { isStateChecked }: Options = {}
 ): Effect.Effect<Report | undefined, SqlFileError | E> =>
   Effect.scoped(Effect.gen(function*() {
     const workspace = yield* Workspace.make(join(directory, "effect-raft-verify"))
     const file = workspace.path("database")
     const index = yield* extract(workspace, LogReplay.make(), snapshot, file)
     if (index === undefined) return undefined
-    const report = yield* checkFile(file)
+    const report = yield* examine(file, remainingCheck(file, index, isStateChecked))
     const isEmptied = report.index === 0 && index > 0
     return isEmptied ? { ...report, problem: `it is empty, but should contain entry ${index}` } : report
   }))

@@ -19,9 +19,11 @@ import { dirname, resolve } from "node:path"
 import type { NotAStorage } from "./Inspection.ts"
 import * as BackupFormat from "./internal/backup/backupFormat.ts"
 import * as BackupSource from "./internal/backup/backupSource.ts"
+import * as CheckedState from "./internal/backup/checkedState.ts"
 import * as Divergence from "./internal/backup/divergence.ts"
 import * as TemporaryFile from "./internal/backup/temporaryFile.ts"
 import { crc32 } from "./internal/disk/crc32.ts"
+import * as DeadBuffers from "./internal/disk/deadBuffers.ts"
 import { Disk } from "./internal/disk/disk.ts"
 import { failed, writeAll } from "./internal/disk/file.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
@@ -90,6 +92,13 @@ export interface RemoteSnapshot<E> {
   readonly cluster: string
   readonly node: string
   readonly snapshot: Log.Snapshot
+  /**
+   * Whether the state has passed its state machine's own checks. Default: whether a member took the snapshot, at
+   * feature level 2 or above.
+   *
+   * @since 0.7.0
+   */
+  readonly isStateChecked?: boolean | undefined
   readonly bytes: Stream.Stream<Uint8Array, E>
 }
 
@@ -140,7 +149,7 @@ export const read = Effect.fnUntraced(
     }
     const checksum = Checksum.isMissing(snapshot) ? yield* checksumOf(source.bytes) : snapshot.checksum
     const stated = { ...snapshot, checksum }
-    const { bytes, description } = yield* withHeader(path, owner, stated, source.bytes, source.isTermEstimated)
+    const { bytes, description } = yield* withHeader(path, owner, stated, source.bytes, source.marks)
     const backup: Reading = { description, entriesBehind: Math.max(0, log.last - snapshot.index), bytes }
     return backup
   }
@@ -156,12 +165,13 @@ const withHeader = Effect.fnUntraced(function*<E>(
   owner: Owner,
   snapshot: Log.Snapshot,
   bytes: Stream.Stream<Uint8Array, E>,
-  isTermEstimated?: boolean
+  { isStateChecked, isTermEstimated }: BackupSource.Marks
 ) {
   if (snapshot.size === 0) return yield* backupError("NoState", path, "the node's snapshot contains no state")
   const description: Description = {
     ...yield* descriptionOf(owner, snapshot),
-    ...isTermEstimated && { isTermEstimated }
+    ...isTermEstimated && { isTermEstimated },
+    ...isStateChecked && { isStateChecked }
   }
   const header = BackupFormat.encodeHeader(description)
   if (header === undefined) {
@@ -179,11 +189,12 @@ const withHeader = Effect.fnUntraced(function*<E>(
  * @since 0.1.0
  */
 export const receive = Effect.fnUntraced(function*<E>(
-  { bytes, cluster, node, snapshot }: RemoteSnapshot<E>
+  { bytes, cluster, node, snapshot, isStateChecked = CheckedState.isChecked(snapshot) }: RemoteSnapshot<E>
 ) {
   const checked = Stream.suspend(() => {
     let measured = { size: 0, checksum: 0 }
     const hashed = Stream.tap(bytes, (chunk) => Effect.sync(() => {
+      DeadBuffers.collectIfDue(measured.size)
       measured = { size: measured.size + chunk.length, checksum: crc32(chunk, measured.checksum) }
     }))
     const end = Stream.suspend(() =>
@@ -196,7 +207,7 @@ export const receive = Effect.fnUntraced(function*<E>(
   const backup: Reading<E | BackupError> & { readonly state: Stream.Stream<Uint8Array, E | BackupError> } = {
     entriesBehind: 0,
     state: checked,
-    ...(yield* withHeader(node, { cluster, node }, snapshot, checked))
+    ...(yield* withHeader(node, { cluster, node }, snapshot, checked, { isStateChecked }))
   }
   return backup
 })
@@ -336,19 +347,41 @@ export const describe = (path: string): Effect.Effect<Description, BackupError |
   Effect.scoped(Effect.map(openHeader(path), ({ description }) => description))
 
 /**
+ * Options for `openWith`.
+ *
+ * @category models
+ * @since 0.7.0
+ */
+export interface OpenOptions {
+  /**
+   * Makes each chunk of `bytes` overwrite the previous one, which saves garbage collections. The consumer must be done
+   * with a chunk before it pulls the next, as `Restoration.inDirectories` is. Default: `false`.
+   */
+  readonly reusesBuffer?: boolean | undefined
+}
+
+/**
  * Opens a backup and verifies all of it. The file stays open until the scope closes.
  *
  * @category constructors
  * @since 0.1.0
  */
-export const open = Effect.fnUntraced(function*(path: string) {
+export const open = (path: string) => openWith(path, {})
+
+/**
+ * Like `open`, with options.
+ *
+ * @category constructors
+ * @since 0.7.0
+ */
+export const openWith = Effect.fnUntraced(function*(path: string, { reusesBuffer = false }: OpenOptions) {
   const { description, file, start } = yield* openHeader(path)
   const size = (yield* file.size) - start
   if (size !== description.size) {
     return yield* backupError("Damaged", file.path, `it contains ${size} bytes of state instead of ${description.size}`)
   }
-  const bytes = BackupFormat.stream(file, start)
-  const checksum = yield* checksumOf(bytes)
+  const bytes = BackupFormat.stream(file, start, reusesBuffer)
+  const checksum = yield* checksumOf(BackupFormat.stream(file, start, true))
   if (!Checksum.matches({ size, checksum }, description)) {
     return yield* backupError("Damaged", file.path, "checksum mismatch")
   }

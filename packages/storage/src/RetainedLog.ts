@@ -15,6 +15,7 @@ import type { Scope } from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import * as EntriesFile from "./internal/archive/entriesFile.ts"
 import * as ReadArchive from "./internal/archive/readArchive.ts"
+import * as CheckedState from "./internal/backup/checkedState.ts"
 import * as Divergence from "./internal/backup/divergence.ts"
 import { Disk } from "./internal/disk/disk.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
@@ -35,6 +36,12 @@ export interface Snapshot extends RetainedSnapshot {
    * true if the snapshot came from the leader and no divergence check has verified it.
    */
   readonly isSuspect?: boolean
+  /**
+   * Whether the state is known to have passed its state machine's own checks.
+   *
+   * @since 0.7.0
+   */
+  readonly isStateChecked?: boolean | undefined
 }
 
 /**
@@ -83,7 +90,12 @@ export const open = Effect.fnUntraced(function*(
   const { log, snapshot } = recovered
   const current = snapshot === undefined || snapshots === undefined || snapshot.size === 0
     ? []
-    : [{ index: snapshot.index, takenAt, bytes: snapshotBytes(snapshots, snapshot) }]
+    : [{
+      index: snapshot.index,
+      takenAt,
+      isStateChecked: CheckedState.isChecked(snapshot),
+      bytes: snapshotBytes(snapshots, snapshot)
+    }]
   const suspectUpTo = Divergence.suspectUpTo(owner.node, alarms, log)
   const live = [...(yield* olderSnapshots), ...current]
   const { bases, earlier, latest, unreadable } = yield* ReadArchive.open(
@@ -97,6 +109,7 @@ export const open = Effect.fnUntraced(function*(
     owner,
     corruption: undefined,
     snapshots: all.filter(({ index }) => index >= range.log.boundary.index && index <= last)
+      .map((each) => ({ isStateChecked: CheckedState.isCheckedAt(range.log, each.index), ...each }))
   })
   return {
     ...partOf(latest, Number.POSITIVE_INFINITY),

@@ -10,6 +10,7 @@
  *
  * @since 0.1.0
  */
+import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Pull from "effect/Pull"
 import * as Schema from "effect/Schema"
@@ -62,10 +63,20 @@ export interface Section<E = never> extends Entry {
   readonly bytes: Stream.Stream<Uint8Array, E>
 }
 
-const framed = (chunk: Uint8Array): Uint8Array => {
-  const frame = Bytes.concat([new Uint8Array(sizeBytes), chunk])
-  new DataView(frame.buffer).setUint32(0, chunk.length)
-  return frame
+/** Chunks that arrive together share a frame of up to this size, so that a reader gets few large chunks. */
+const maxSharedFrameBytes = 1024 * 1024
+
+const encodeSize = (size: number): Uint8Array => {
+  const bytes = new Uint8Array(sizeBytes)
+  new DataView(bytes.buffer).setUint32(0, size)
+  return bytes
+}
+
+/** Keepalives pass unframed, because an empty frame would end the section. */
+const framed = (chunks: Arr.NonEmptyReadonlyArray<Uint8Array>): Arr.NonEmptyReadonlyArray<Uint8Array> => {
+  const size = chunks.reduce((sum, { length }) => sum + length, 0)
+  if (size > maxSharedFrameBytes && chunks.length > 1) return Arr.flatMap(chunks, (chunk) => framed([chunk]))
+  return size === 0 ? chunks : [Bytes.concat([encodeSize(size), ...chunks])]
 }
 
 /**
@@ -76,12 +87,10 @@ const framed = (chunk: Uint8Array): Uint8Array => {
  */
 export const write = <E>(sections: ReadonlyArray<Section<E>>): Stream.Stream<Uint8Array, E> => {
   const contents = Text.encode(Schema.encodeSync(Contents)(sections.map(({ id, last, term }) => ({ id, last, term }))))
-  // Pass empty chunks (keepalives) through unframed, because an empty frame would end the section.
-  const frames = ({ bytes }: Section<E>) =>
-    Stream.concat(Stream.map(bytes, (chunk) => chunk.length === 0 ? chunk : framed(chunk)), Stream.make(framed(empty)))
+  const frames = ({ bytes }: Section<E>) => Stream.concat(Stream.mapArray(bytes, framed), Stream.make(encodeSize(0)))
   return sections.reduce<Stream.Stream<Uint8Array, E>>(
     (all, section) => Stream.concat(all, frames(section)),
-    Stream.make(Bytes.concat([Uint8Array.of(...magic, version), framed(contents)]))
+    Stream.make(Bytes.concat([Uint8Array.of(...magic, version), ...framed([contents])]))
   )
 }
 

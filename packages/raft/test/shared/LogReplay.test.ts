@@ -13,7 +13,13 @@ it.effect("a replay drops the commands that the snapshot or an earlier entry has
     table.consume(2, 1, 1)
     const machine = StateMachine.make({ apply() {}, read() {}, restore() {}, snapshot: () => Uint8Array.of(7) })
     const { head, state } = yield* SessionTableSnapshot.take(machine, table)
-    const bytes = Stream.concat(Stream.fromIterable(Array.from(head, (byte) => Uint8Array.of(byte))), state)
+    // Each chunk overwrites the previous one, as the chunks of a backup may.
+    const reused = new Uint8Array(1)
+    const bytes = Stream.fromIterable([...head]).pipe(
+      Stream.rechunk(1),
+      Stream.map((byte) => reused.fill(byte)),
+      Stream.concat(state)
+    )
 
     const replay = LogReplay.make()
     assert.deepStrictEqual(yield* Stream.runCollect(replay.state(bytes)), [Uint8Array.of(7)])

@@ -96,7 +96,10 @@ const prune = Effect.fnUntraced(
  * the backup and fails. Call this before deleting older backups.
  */
 const assertIntact = Effect.fnUntraced(function*(file: string, node: string, prunes: boolean) {
-  const checking = Effect.flatMap(Backup.open(file), (backup) => Verify.checkDatabase(backup, dirname(file)))
+  const checking = Effect.flatMap(
+    Backup.openWith(file, { reusesBuffer: true }),
+    (backup) => Verify.checkDatabase(backup, dirname(file))
+  )
   const verdict = yield* Progress.onTerminal(Effect.scoped(checking), Effect.succeed("checking the backup"))
   if (verdict.database === "corrupt") {
     yield* Effect.ignore(Effect.flatMap(FileSystem.FileSystem, (files) => files.remove(file)))

@@ -69,7 +69,7 @@ export const run = Effect.fnUntraced(function*({ directory, dryRun, file, ...res
   const restoration = Option.getOrUndefined(restoreId) ?? (yield* Random.nextIntBetween(1, 1_000_000_000))
   const cluster: Restoration.Cluster = { name: rest.cluster, members, restoration }
 
-  const backup = yield* Backup.open(file)
+  const backup = yield* Backup.openWith(file, { reusesBuffer: true })
   const ids = only === undefined ? members.map(({ id }) => id) : [only]
   const invalidId = only === undefined ? ids.find((id) => !isFileName(id)) : undefined
   if (invalidId !== undefined) {

@@ -45,14 +45,21 @@ const hasDatabase = Effect.fnUntraced(function*({ bytes }: Backup.Backup) {
 
 const unchecked = (reason: string) => Effect.succeed<Verdict>({ database: "unchecked", reason })
 
-/** Checks the SQL database in a backup, with a temporary copy in `directory`. */
-export const checkDatabase = (backup: Backup.Backup, directory: string): Effect.Effect<Verdict> =>
+/**
+ * Checks the SQL database in a backup, with a temporary copy in `directory`. By default, indexes that were checked for
+ * the snapshot are not checked again.
+ */
+export const checkDatabase = (
+  backup: Backup.Backup,
+  directory: string,
+  isStateChecked = backup.description.isStateChecked === true
+): Effect.Effect<Verdict> =>
   Effect.gen(function*(): Effect.fn.Return<Verdict, Error> {
     // The snapshot may have no SQL database, or use a newer format. In both cases only its checksum is verified.
     if (!(yield* Effect.catchDefect(hasDatabase(backup), () => Effect.succeed(false)))) return { database: "none" }
     const module = yield* Effect.option(load(() => import("@effect-raft/sql/Verification")))
     if (module._tag === "None") return yield* unchecked("@effect-raft/sql is not installed alongside the CLI")
-    const problem = (yield* module.value.checkSnapshot(backup.bytes, directory))?.problem
+    const problem = (yield* module.value.checkSnapshot(backup.bytes, directory, { isStateChecked }))?.problem
     return problem === undefined ? { database: "intact" } : { database: "corrupt", reason: problem }
   }).pipe(Effect.catch(({ message }) => unchecked(message)))
 
@@ -67,8 +74,8 @@ export const command = Command.make(
   { file: Paths.argument("file").pipe(Argument.withDescription("Backup file")), json: Output.flag },
   Effect.fnUntraced(function*({ file, json }) {
     const verifying = Effect.flatMap(
-      Backup.open(file),
-      (backup) => Effect.map(checkDatabase(backup, tmpdir()), (verdict) => ({
+      Backup.openWith(file, { reusesBuffer: true }),
+      (backup) => Effect.map(checkDatabase(backup, tmpdir(), false), (verdict) => ({
         ...backup.description,
         ...backup.isChecksumMissing && { isChecksumMissing: true },
         ...verdict

@@ -52,11 +52,16 @@ type Source = Effect.Effect<
 const exportFrom = Effect.fnUntraced(function*(source: Source, file: string) {
   const { exportSnapshot } = yield* loadSqlFile
   let origin = ""
-  const state = Stream.unwrap(Effect.map(source, ({ description: { cluster, index }, state }) => {
+  let isChecked = false
+  const state = Stream.unwrap(Effect.map(source, ({ description: { cluster, index, isStateChecked }, state }) => {
     origin = `cluster ${cluster} at entry ${index}`
+    isChecked = isStateChecked === true
     return state
   }))
-  const { size } = yield* createFile(file, (target) => exportSnapshot(state, target))
+  const { size } = yield* createFile(
+    file,
+    (target) => exportSnapshot(state, { ...target, isStateChecked: () => isChecked })
+  )
   yield* Output.say(`Exported the database of ${origin} to ${file} (${FormatUnits.bytes(size)}).`)
 })
 

@@ -221,9 +221,9 @@ const textOf = <E>(bytes: Stream.Stream<Uint8Array, E>) => Stream.mkString(Strea
 
 const written = Effect.map(
   Stream.runCollect(SnapshotSections.write([
-    { id: "a", last: 0, bytes: chunksOf("one", "", "two") },
+    { id: "a", last: 0, bytes: Stream.rechunk(chunksOf("one", "", "two"), 1) },
     { id: "b", last: 7, bytes: chunksOf() },
-    { id: "c", last: 9, bytes: chunksOf("", "three") }
+    { id: "c", last: 9, bytes: chunksOf("", "th", "ree") }
   ])),
   (chunks) => Uint8Array.from(chunks.flatMap((chunk) => [...chunk]))
 )

@@ -11,8 +11,9 @@ import { fstatSync, openSync, readSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { ownTable } from "../determinism/authorizer.ts"
+import { Attachment } from "../protocol/attachment.ts"
 import { type Found, inspectFile, urlOf } from "./inspectFile.ts"
-import { findCorruption, isCorruption } from "./integrity.ts"
+import { type Check, findCorruption, isCorruption } from "./integrity.ts"
 import { hashPages } from "./pageHash.ts"
 import { prepare, Scrubber } from "./scrub.ts"
 import { findTruncation, frameHeaderBytes, walHeaderBytes } from "./truncation.ts"
@@ -42,6 +43,7 @@ export class SnapshotReader {
   #scrubber: Scrubber | undefined
   #checkpointed = 0
   #nextPage = 1
+  readonly #buffer = Buffer.alloc(chunkBytes)
 
   constructor(file: string, connect: () => DatabaseSync) {
     this.#file = file
@@ -82,12 +84,12 @@ export class SnapshotReader {
     this.#scrubber = new Scrubber(database, pageCount, (number) => this.#pages(number, 1))
   }
 
-  /** Returns the next pages without their unused bytes, or no bytes at the end. */
-  next(reused?: Buffer): Buffer {
+  /** Returns the next pages without their unused bytes, or no bytes at the end. The next call overwrites them. */
+  next(): Buffer {
     const { pageCount, pageSize } = this.#state
     const first = this.#nextPage
     const count = Math.min(chunkBytes / pageSize, pageCount + 1 - first)
-    const bytes = this.#pages(first, count, reused)
+    const bytes = this.#pages(first, count, this.#buffer)
     for (let at = 0; at < count; at++) {
       this.#scrubber?.scrub(first + at, bytes.subarray(at * pageSize, (at + 1) * pageSize))
     }
@@ -100,8 +102,12 @@ export class SnapshotReader {
     const { database, pageSize } = this.#state
     const own = database.prepare("SELECT rootpage FROM sqlite_schema WHERE type = 'table' AND name = ?").get(ownTable)
     const isBTree = (number: number) => this.#scrubber?.isBTree(number) === true
-    const chunk = Buffer.alloc(chunkBytes)
-    return hashPages({ pageSize, ownPage: Number(own?.["rootpage"]), isBTree, next: () => this.next(chunk) })
+    return hashPages({ pageSize, ownPage: Number(own?.["rootpage"]), isBTree, next: () => this.next() })
+  }
+
+  /** Like `next`, for a caller in another process. At the end, the attachment arrives without chunks. */
+  nextAttached(): Attachment {
+    return new Attachment([this.next()])
   }
 
   /** Describes the first corruption in this state, if there is one. */
@@ -124,11 +130,11 @@ export class SnapshotReader {
   }
 
   /** Checks a file that may be of any kind, without changing it or creating files next to it. */
-  examine(): Examined {
+  examine(check: Check = "integrity_check"): Examined {
     // A file with an empty WAL is read without locks, so a concurrent write can look like corruption. A finding counts
     // only if a second pass agrees.
-    const first = examineOnce(this.#file)
-    return first.finding === undefined && first.found.kind !== "foreign" ? first : examineOnce(this.#file)
+    const first = examineOnce(this.#file, check)
+    return first.finding === undefined && first.found.kind !== "foreign" ? first : examineOnce(this.#file, check)
   }
 
   get #state(): Opened {
@@ -137,9 +143,9 @@ export class SnapshotReader {
   }
 
   /** Reads consecutive pages. A free page that SQLite has never written reads as zeroes. */
-  #pages(first: number, count: number, reused?: Buffer): Buffer {
+  #pages(first: number, count: number, target?: Buffer): Buffer {
     const { descriptors, pageSize } = this.#state
-    const bytes = reused?.subarray(0, count * pageSize).fill(0) ?? Buffer.alloc(count * pageSize)
+    const bytes = target?.subarray(0, count * pageSize).fill(0) ?? Buffer.alloc(count * pageSize)
     readFully(descriptors.main, bytes, (first - 1) * pageSize)
     for (let at = 0; at < count; at++) {
       const offset = this.#inWal.get(first + at)
@@ -149,13 +155,13 @@ export class SnapshotReader {
   }
 }
 
-const examineOnce = (file: string): Examined => {
+const examineOnce = (file: string, check: Check): Examined => {
   const found = inspectFile(file)
   if (found.kind !== "replica") return { found, finding: undefined }
   const database = new DatabaseSync(urlOf(file), { readOnly: true })
   try {
     const lostWrites = found.isCorrupt ? "it has lost writes, because the file or its -wal file was damaged" : undefined
-    return { found, finding: findCorruption(database) ?? findTruncation(database) ?? lostWrites }
+    return { found, finding: findCorruption(database, check) ?? findTruncation(database) ?? lostWrites }
   } finally {
     database.close()
   }

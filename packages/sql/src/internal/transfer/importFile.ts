@@ -7,12 +7,10 @@ import { createReadStream } from "node:fs"
 import { resolve } from "node:path"
 import { crc32 } from "node:zlib"
 import { headOf } from "../protocol/snapshotHeader.ts"
+import { importedPosition as position } from "./remainingCheck.ts"
 import { failed } from "./sqlFileError.ts"
 import { startTasks } from "./taskProcess.ts"
 import type { Workspace } from "./workspace.ts"
-
-/** The imported rows count as the effect of the first log entry. */
-const position = { term: 1, index: 1 }
 
 /** The cluster and node that the backup names as its origin. A restored cluster needs another name. */
 const origin = "sqlite-import"
@@ -39,7 +37,10 @@ const writeBackup = Effect.fnUntraced(function*(database: string, file: string, 
   )
   const snapshot = { ...position, ...measured, membership: { ...Membership.make([]), format: FeatureLevel.newest } }
   const counted = Stream.tap(bytes, ({ length }) => Effect.sync(() => onChunk(length)))
-  yield* Backup.save(yield* Backup.receive({ cluster: origin, node: origin, snapshot, bytes: counted }), file)
+  yield* Backup.save(
+    yield* Backup.receive({ cluster: origin, node: origin, snapshot, bytes: counted, isStateChecked: true }),
+    file
+  )
 }, Effect.mapError(failed))
 
 export const importFile = Effect.fnUntraced(function*({ path, publish, step }: Workspace, source: string) {

@@ -13,6 +13,7 @@ import { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { urlOf } from "../files/inspectFile.ts"
 import { writesIn } from "./loggedWrites.ts"
+import { remainingCheck } from "./remainingCheck.ts"
 import { extract } from "./snapshotDatabase.ts"
 import { SqlFileError } from "./sqlFileError.ts"
 import type { Workspace } from "./workspace.ts"
@@ -33,7 +34,7 @@ const tryOthers = "Try another node, or start from an older backup that the log 
 /** Returns a backup as a snapshot, if the log reaches back to the backup's last entry. */
 const fromBackup = (
   { log, owner }: RetainedLog,
-  { bytes, description: { cluster, index, madeAt, origin, term } }: Backup
+  { bytes, description: { cluster, index, isStateChecked, madeAt, origin, term } }: Backup
 ): Effect.Effect<Snapshot, SqlFileError> => {
   if (cluster !== owner.cluster) {
     const detail = `the backup is of cluster ${cluster}, but the log is of cluster ${owner.cluster}`
@@ -45,7 +46,9 @@ const fromBackup = (
     const detail = `the backup is of another cluster that is also named ${cluster}. Use a backup of this cluster`
     return new SqlFileError({ reason: "Source", detail })
   }
-  if (Log.holds(log, { index, term })) return Effect.succeed({ index, takenAt: Date.parse(madeAt), bytes })
+  if (Log.holds(log, { index, term })) {
+    return Effect.succeed({ index, takenAt: Date.parse(madeAt), isStateChecked, bytes })
+  }
   return outOfRange(
     `the log does not continue the backup, which ends at entry ${index} in term ${term}. `
       + `The log has the entries ${log.boundary.index + 1} to ${log.last}`
@@ -176,7 +179,8 @@ export const restoreBase = Effect.fnUntraced(function*(
     } else if ((extracted.success ?? 0) < index) {
       // A node can take a snapshot while it replays its log after a restart. The database is then ahead of the
       // snapshot's index, so the condition above uses the database's own index.
-      return { replay, base: base.index, warnings: [...skipped(), ...warningsAbout(base)] }
+      const check = remainingCheck(file, extracted.success, base.isStateChecked)
+      return { replay, base: base.index, check, warnings: [...skipped(), ...warningsAbout(base)] }
     }
     rmSync(file, { force: true })
   }

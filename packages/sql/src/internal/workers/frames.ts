@@ -1,6 +1,15 @@
-/** Length-prefixed, structured-clone messages between a node and its worker processes. */
+/**
+ * Length-prefixed, structured-clone messages between a node and its worker processes.
+ *
+ * The pages of a snapshot travel as an attachment: raw bytes that precede their message. Cloning them would allocate
+ * three more buffers of their size, and V8 responds to such allocations with major collections.
+ *
+ *     message      frame length 4 │ clone
+ *     attachment   0 4 │ size 4 │ bytes
+ */
 import { Buffer } from "node:buffer"
 import { deserialize, Deserializer, serialize, Serializer } from "node:v8"
+import { Attachment } from "../protocol/attachment.ts"
 
 /**
  * The file descriptors of a worker process: two for its main thread, and two for its watchdog. Each pipe has one
@@ -9,6 +18,7 @@ import { deserialize, Deserializer, serialize, Serializer } from "node:v8"
 export const descriptors = { calls: 3, responses: 4, kills: 5, progress: 6 } as const
 
 const lengthBytes = 4
+const attachmentHeadBytes = 2 * lengthBytes
 
 /**
  * With V8's `serialize`, the received blobs would share one buffer. Bun's does not have that flaw, and Bun has no
@@ -32,6 +42,13 @@ export const encode = (message: unknown): Buffer => {
   return frame
 }
 
+/** Returns the buffers to write, without copying the attachment. */
+export const encodeWith = (message: unknown, { chunks }: Attachment): ReadonlyArray<Uint8Array> => {
+  const head = Buffer.alloc(attachmentHeadBytes)
+  head.writeUInt32LE(chunks.reduce((sum, { length }) => sum + length, 0), lengthBytes)
+  return [head, ...chunks, encode(message)]
+}
+
 const decode = <A>(body: Buffer): A => {
   if (isBun) return deserialize(body)
   const deserializer = new Deserializer(body)
@@ -40,21 +57,38 @@ const decode = <A>(body: Buffer): A => {
 }
 
 /** Returns a function that takes the chunks of a byte stream, and calls `onMessage` for each complete frame. */
-export const decoder = <A>(onMessage: (message: A) => void): (chunk: Buffer) => void => {
+export const decoder = <A>(onMessage: (message: A, attachment?: Attachment) => void): (chunk: Buffer) => void => {
   let chunks: Array<Buffer> = []
   let size = 0
   let needed = lengthBytes
+  let attached: Array<Buffer> | undefined
+  /** The number of bytes that the attachment still lacks. */
+  let missing = 0
   return (chunk) => {
     chunks.push(chunk)
     size += chunk.length
     if (size < needed) return
     let rest = chunks.length === 1 ? chunk : Buffer.concat(chunks)
     for (;;) {
-      needed = rest.length < lengthBytes ? lengthBytes : rest.readUInt32LE()
+      if (missing > 0 && rest.length > 0) {
+        const part = rest.subarray(0, missing)
+        attached?.push(part)
+        missing -= part.length
+        rest = rest.subarray(part.length)
+      }
+      const length = rest.length < lengthBytes ? lengthBytes : rest.readUInt32LE()
+      needed = length === 0 ? attachmentHeadBytes : length
       if (rest.length < needed) break
       const body = rest.subarray(lengthBytes, needed)
       rest = rest.subarray(needed)
-      onMessage(decode(body))
+      if (length === 0) {
+        attached = []
+        missing = body.readUInt32LE()
+      } else {
+        const attachment = attached && new Attachment(attached)
+        attached = undefined
+        onMessage(decode(body), attachment)
+      }
     }
     chunks = rest.length === 0 ? [] : [rest]
     size = rest.length

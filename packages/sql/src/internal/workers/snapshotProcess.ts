@@ -134,7 +134,11 @@ export class SnapshotProcesses {
     const { described, id, isFrozen, locate, onCorrupt } = yield* this.#open(worker, mayFreeze)
     const pages = Stream.paginate(
       undefined,
-      () => Effect.map(reader("next"), (bytes) => [[bytes], bytes.length > 0 ? Option.some(undefined) : Option.none()])
+      () =>
+        Effect.map(
+          reader("nextAttached"),
+          ({ chunks }) => [chunks, chunks.length > 0 ? Option.some(undefined) : Option.none()]
+        )
     )
     // The integrity check runs last. Running it first would delay the first bytes, and snapshot backpressure would
     // block commands until those bytes are written.

@@ -16,6 +16,7 @@ import { messageOf } from "../determinism/errorClassification.ts"
 import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
 import { isCorruption } from "../files/integrity.ts"
 import { SnapshotReader } from "../files/snapshotReader.ts"
+import { Attachment } from "../protocol/attachment.ts"
 import { version as sqliteVersion } from "../runtimes/runtime.ts"
 import { TransferTasks } from "../transfer/tasks.ts"
 import { callByName } from "./callByName.ts"
@@ -113,9 +114,13 @@ const collectIfDue = (): void => {
 }
 
 /** Writes synchronously, because the next call may never return to the event loop. */
+const writeBytes = (bytes: Uint8Array): void => {
+  for (let at = 0; at < bytes.length;) at += writeSync(Frames.descriptors.responses, bytes, at)
+}
+
 const write = (frame: Uint8Array): void => {
   transferred += frame.length
-  for (let at = 0; at < frame.length;) at += writeSync(Frames.descriptors.responses, frame, at)
+  writeBytes(frame)
 }
 
 const send = (messages: ReadonlyArray<CallResponse<unknown> | Started>): void => {
@@ -226,7 +231,10 @@ class Server {
         return waitUntilKilled()
       }
       watchdog.leave()
-      if (response !== undefined) responses.push(response)
+      if (response !== undefined && "value" in response && response.value instanceof Attachment) {
+        send(responses.splice(0))
+        Frames.encodeWith([{ ...response, value: undefined }], response.value).forEach(writeBytes)
+      } else if (response !== undefined) responses.push(response)
       if (call.isRepeatable && !call.isSuspect && process.hrtime.bigint() - sentAt < slowNanos) continue
       send(responses.splice(0))
       // A large-heap process exits after its batch. If the batch failed, the process stays to reject later batches.
@@ -307,7 +315,9 @@ class Server {
 
 try {
   const { serve } = new Server(JSON.parse(encodedRole))
-  const receive = Frames.decoder(serve)
+  const receive = Frames.decoder<ReadonlyArray<CallRequest>>((calls, attachment) =>
+    serve(attachment === undefined ? calls : calls.map((call) => ({ ...call, args: [attachment] })))
+  )
   new Socket({ fd: Frames.descriptors.calls, writable: false }).on("data", (chunk: Buffer) => {
     transferred += chunk.length
     receive(chunk)

@@ -5,6 +5,7 @@ import { type ChildProcess, spawn } from "node:child_process"
 import type { Socket } from "node:net"
 import { createInterface } from "node:readline"
 import { Readable } from "node:stream"
+import { Attachment } from "../protocol/attachment.ts"
 import type { Row } from "../protocol/statement.ts"
 import { version as sqliteVersion } from "../runtimes/runtime.ts"
 import * as Frames from "./frames.ts"
@@ -52,7 +53,7 @@ const receive = (socket: Socket, onMessage: Events["onMessage"]): void => {
   // Use the real event loop even in a simulation, because the socket is not simulated.
   const dispatcher = new MixedScheduler().makeDispatcher()
   let rows: Array<Row> | undefined
-  const handle = (message: CallResponse<never> | Started | RowBatches.RowBatch): void => {
+  const handle = (message: CallResponse<never> | Started | RowBatches.RowBatch, attachment?: Attachment): void => {
     if ("rowsOf" in message) {
       rows ??= []
       for (const row of message.rows) rows.push(row)
@@ -60,12 +61,31 @@ const receive = (socket: Socket, onMessage: Events["onMessage"]): void => {
       dispatcher.scheduleTask(() => socket.resume(), 0)
       return
     }
+    // The caller of `WorkerClient.send` states the type of a response's value.
+    if (attachment !== undefined) return onMessage({ ...message, value: attachment as never })
     const received = rows
     rows = undefined
     if (received === undefined || !("value" in message)) return onMessage(message)
     onMessage({ ...message, value: RowBatches.join(message.value, received) })
   }
-  socket.on("data", Frames.decoder<ReadonlyArray<Parameters<typeof handle>[0]>>((all) => all.forEach(handle)))
+  const decode = Frames.decoder<ReadonlyArray<Parameters<typeof handle>[0]>>((messages, attachment) => {
+    for (const message of messages) handle(message, attachment)
+  })
+  socket.on("data", decode)
+}
+
+/** Sends the calls in one frame, unless one has an attachment. */
+const send = (socket: Socket, requests: ReadonlyArray<CallRequest>): void => {
+  if (!requests.some(({ args }) => args[0] instanceof Attachment)) return void socket.write(Frames.encode(requests))
+  socket.cork()
+  for (const request of requests) {
+    const [first] = request.args
+    const buffers = first instanceof Attachment
+      ? Frames.encodeWith([{ ...request, args: [] }], first)
+      : [Frames.encode([request])]
+    for (const buffer of buffers) socket.write(buffer)
+  }
+  socket.uncork()
 }
 
 /** The interval between the watchdog's reports, in milliseconds. */
@@ -126,7 +146,7 @@ export const start = (role: Role, { onExit, onMessage, onProgress }: Events): Wo
     onExit(`${signal ?? `exit code ${code}`}${error === undefined ? "" : `, ${error}`}`)
   })
   return {
-    send: (requests) => void calls?.write(Frames.encode(requests)),
+    send: (requests) => calls && send(calls, requests),
     killDuring: (id) => void kills?.write(`${id}\n`),
     kill: () => {
       child.ref()

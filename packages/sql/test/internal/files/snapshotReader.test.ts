@@ -59,7 +59,7 @@ it.effect.each(
       yield* churn(writer)
       reader.locate(frames)
       const chunks: Array<Uint8Array> = []
-      while (chunks.at(-1)?.length !== 0) chunks.push(reader.next())
+      while (chunks.at(-1)?.length !== 0) chunks.push(Buffer.from(reader.next()))
       writeFileSync(copy, Buffer.concat(chunks))
 
       assert.isUndefined(reader.check())

@@ -13,6 +13,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { crc32 } from "../disk/crc32.ts"
+import * as DeadBuffers from "../disk/deadBuffers.ts"
 import { type File, readAll } from "../disk/file.ts"
 import * as FileVersions from "../fileVersions.ts"
 
@@ -32,6 +33,11 @@ export const Description = Schema.Struct({
   term: Count,
   /** Set if the log no longer had the entry's term, so `term` is an estimate. Older versions ignore it. */
   isTermEstimated: Schema.optionalKey(Schema.Literal(true)),
+  /**
+   * Set if the state passed its state machine's own checks before it got its checksum. Older versions omit and ignore
+   * it.
+   */
+  isStateChecked: Schema.optionalKey(Schema.Literal(true)),
   /** The members and voters of the cluster as of that entry. */
   members: Schema.Array(Schema.Struct({ id: Schema.String, address: Schema.String })),
   voters: Schema.Array(Schema.String),
@@ -88,14 +94,22 @@ export const readHeader = Effect.fnUntraced(function*(file: File) {
   return { description, start }
 })
 
-const chunkBytes = 256 * 1024
+/** The size of a chunk that has its own buffer, and of one in a reused buffer. */
+const [chunkBytes, reusedBytes] = [256 * 1024, 1024 * 1024]
 
-/** Streams the bytes from `start` to the end of the file. */
-export const stream = (file: File, start: number): Stream.Stream<Uint8Array, StorageError> =>
-  Stream.paginate(start, (offset) => {
-    const chunk = new Uint8Array(chunkBytes)
-    return Effect.map(
-      readAll(file, chunk, offset),
-      (count) => [[chunk.subarray(0, count)], count < chunkBytes ? Option.none() : Option.some(offset + count)] as const
-    )
+/**
+ * Streams the bytes from `start` to the end of the file. With `reusesBuffer`, each chunk overwrites the previous one.
+ */
+export const stream = (file: File, start: number, reusesBuffer: boolean): Stream.Stream<Uint8Array, StorageError> =>
+  Stream.suspend(() => {
+    const reused = reusesBuffer ? new Uint8Array(reusedBytes) : undefined
+    return Stream.paginate(start, (offset) => {
+      DeadBuffers.collectIfDue(offset)
+      const chunk = reused ?? new Uint8Array(chunkBytes)
+      return Effect.map(
+        readAll(file, chunk, offset),
+        (count) =>
+          [[chunk.subarray(0, count)], count < chunk.length ? Option.none() : Option.some(offset + count)] as const
+      )
+    })
   })

@@ -10,13 +10,22 @@ import * as SnapshotFiles from "../inspection/snapshotFiles.ts"
 import * as SnapshotTerm from "../inspection/snapshotTerm.ts"
 import * as NamedFiles from "../namedFiles.ts"
 import * as SnapshotFile from "../snapshots/snapshotFile.ts"
+import * as CheckedState from "./checkedState.ts"
+
+/** What the backup's header says about the snapshot, beyond its metadata. */
+export interface Marks {
+  readonly isTermEstimated?: boolean
+  readonly isStateChecked?: boolean
+}
 
 const currentIn = Effect.fnUntraced(function*(path: string) {
   const { alarms, owner, recovered: { log, snapshot }, snapshots, startupErrors } = yield* Inspect.inspect(path)
   if (owner === undefined || snapshots === undefined) {
     return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
   }
-  return snapshot && { alarms, owner, log, snapshot, isTermEstimated: false, bytes: snapshotBytes(snapshots, snapshot) }
+  if (snapshot === undefined) return undefined
+  const marks: Marks = { isStateChecked: CheckedState.isChecked(snapshot) }
+  return { alarms, owner, log, snapshot, marks, bytes: snapshotBytes(snapshots, snapshot) }
 })
 
 const unknownOwner = { cluster: "unknown", node: "unknown" }
@@ -32,7 +41,14 @@ const inFile = Effect.fnUntraced(function*(file: SnapshotFiles.Named) {
   const { isEstimated, term } = yield* SnapshotTerm.of(file, recovered, seed)
   const { format = 1 } = Log.membershipAt(log, Math.max(index, log.boundary.index))
   const snapshot: Log.Snapshot = { index, term, size, checksum, membership: { ...Log.membership(log), format } }
-  return { alarms, owner, log, snapshot, isTermEstimated: isEstimated, bytes: SnapshotFiles.bytesOf(file, seed) }
+  return {
+    alarms,
+    owner,
+    log,
+    snapshot,
+    marks: { isTermEstimated: isEstimated },
+    bytes: SnapshotFiles.bytesOf(file, seed)
+  }
 })
 
 /** The name of a state that a tied node has set aside, with the index and term of its last entry. */
@@ -49,7 +65,7 @@ const tiedIn = Effect.fnUntraced(function*(path: string, index: number, term: nu
     membership: { ...Membership.none, format: FeatureLevel.newest }
   }
   const bytes = yield* NamedFiles.read(disk, path)
-  return { alarms: undefined, owner: unknownOwner, log: Log.empty(), snapshot, isTermEstimated: false, bytes }
+  return { alarms: undefined, owner: unknownOwner, log: Log.empty(), snapshot, marks: {}, bytes }
 })
 
 /**

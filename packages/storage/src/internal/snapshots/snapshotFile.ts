@@ -4,7 +4,7 @@
  *     header   magic 8 │ version 4 │ index 8 │ size 8 │ snapshot checksum 4 │ header checksum 4, padded
  *     blocks   65,536 bytes of the snapshot (the last may be shorter) │ checksum 4
  *
- * Any range can be read and verified independently, with one block in memory. A block's checksum covers the block index
+ * Any range can be read and verified independently. A block's checksum covers the block index
  * and a seed that is specific to the node. It therefore detects a block that is at the wrong offset or comes from
  * another node. A file without a header is incomplete.
  */
@@ -13,6 +13,7 @@ import type { SnapshotTaken, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { Writer } from "../disk/bytes.ts"
 import { crc32 } from "../disk/crc32.ts"
+import * as DeadBuffers from "../disk/deadBuffers.ts"
 import { type File, readAll, writeAll } from "../disk/file.ts"
 import { corrupt } from "../wal/logScan.ts"
 
@@ -22,6 +23,9 @@ const headerSize = 4096
 const fieldsSize = 8 + 4 + 8 + 8 + 4
 export const blockSize = 64 * 1024
 const stride = blockSize + 4
+
+/** A call through the thread pool costs more than copying a block, so each write carries up to this many. */
+const maxBlocksPerWrite = 16
 
 const blockChecksum = (seed: number, blockIndex: number, bytes: Uint8Array): number => {
   const encodedIndex = new Writer(8)
@@ -37,8 +41,12 @@ export class SnapshotWriter {
   readonly #file: File
   readonly #seed: number
   readonly #syncBytes: number
-  readonly #block = Buffer.allocUnsafe(stride)
+  /** The unwritten blocks. It doubles after each write, so that a small snapshot allocates little. */
+  #buffer = Buffer.allocUnsafe(stride)
+  /** The length of the complete blocks in the buffer, and of the incomplete block after them. */
+  #sealed = 0
   #filled = 0
+  #position = headerSize
   #blocks = 0
   #size = 0
   #checksum = 0
@@ -56,6 +64,7 @@ export class SnapshotWriter {
   }
 
   write(bytes: Uint8Array): Effect.Effect<void, StorageError> {
+    DeadBuffers.collectIfDue(this.#size)
     this.#size += bytes.length
     this.#checksum = crc32(bytes, this.#checksum)
     return this.#append(bytes)
@@ -66,7 +75,8 @@ export class SnapshotWriter {
    * succeeds.
    */
   complete(index: LogPosition.Index, stated = this.taken): Effect.Effect<SnapshotTaken, StorageError> {
-    const rest = this.#filled > 0 ? this.#flush() : Effect.void
+    if (this.#filled > 0) this.#seal()
+    const rest = this.#sealed > 0 ? this.#flush() : Effect.void
     const header = encodeHeader(this.#seed, index, stated)
     return rest.pipe(
       Effect.andThen(Effect.suspend(() => writeAll(this.#file, [header], 0))),
@@ -76,21 +86,36 @@ export class SnapshotWriter {
   }
 
   #append(bytes: Uint8Array): Effect.Effect<void, StorageError> {
-    const fitting = bytes.subarray(0, blockSize - this.#filled)
-    this.#block.set(fitting, this.#filled)
-    this.#filled += fitting.length
-    if (this.#filled < blockSize) return Effect.void
-    const rest = bytes.subarray(fitting.length)
-    return Effect.andThen(this.#flush(), Effect.suspend(() => rest.length === 0 ? Effect.void : this.#append(rest)))
+    for (let at = 0; at < bytes.length;) {
+      const fitting = bytes.subarray(at, at + blockSize - this.#filled)
+      this.#buffer.set(fitting, this.#sealed + this.#filled)
+      this.#filled += fitting.length
+      at += fitting.length
+      if (this.#filled < blockSize) break
+      this.#seal()
+      if (this.#sealed === this.#buffer.length || this.#unsynced + this.#sealed >= this.#syncBytes) {
+        return Effect.flatMap(this.#flush(), () => this.#append(bytes.subarray(at)))
+      }
+    }
+    return Effect.void
+  }
+
+  /** Ends the current block with its checksum. */
+  #seal(): void {
+    const end = this.#sealed + this.#filled
+    const checksum = blockChecksum(this.#seed, this.#blocks++, this.#buffer.subarray(this.#sealed, end))
+    this.#sealed = this.#buffer.writeUInt32LE(checksum, end)
+    this.#filled = 0
   }
 
   #flush(): Effect.Effect<void, StorageError> {
-    const checksum = blockChecksum(this.#seed, this.#blocks, this.#block.subarray(0, this.#filled))
-    this.#block.writeUInt32LE(checksum, this.#filled)
-    const written = this.#block.subarray(0, this.#filled + 4)
-    return Effect.flatMap(writeAll(this.#file, [written], headerSize + this.#blocks * stride), () => {
-      this.#blocks++
-      this.#filled = 0
+    const written = this.#buffer.subarray(0, this.#sealed)
+    return Effect.flatMap(writeAll(this.#file, [written], this.#position), () => {
+      if (written.length === this.#buffer.length && written.length < maxBlocksPerWrite * stride) {
+        this.#buffer = Buffer.allocUnsafe(2 * written.length)
+      }
+      this.#sealed = 0
+      this.#position += written.length
       this.#unsynced += written.length
       if (this.#unsynced < this.#syncBytes) return Effect.void
       this.#unsynced = 0
@@ -160,24 +185,24 @@ export const read = Effect.fnUntraced(function*(
   offset: number,
   length: number
 ) {
-  const result = Buffer.allocUnsafe(length)
-  const block = Buffer.allocUnsafe(stride)
-  for (let done = 0; done < length;) {
-    const blockIndex = Math.floor((offset + done) / blockSize)
+  if (length === 0) return Buffer.alloc(0)
+  DeadBuffers.collectIfDue(offset)
+  const [first, end] = [Math.floor(offset / blockSize), Math.ceil((offset + length) / blockSize)]
+  const buffer = Buffer.allocUnsafe(Math.min(size, end * blockSize) - first * blockSize + 4 * (end - first))
+  const found = buffer.subarray(0, yield* readAll(file, buffer, headerSize + first * stride))
+  for (let blockIndex = first; blockIndex < end; blockIndex++) {
     const filled = Math.min(blockSize, size - blockIndex * blockSize)
-    const position = headerSize + blockIndex * stride
-    const bytesRead = yield* readAll(file, block.subarray(0, filled + 4), position)
+    const start = (blockIndex - first) * stride
+    const block = found.subarray(start, start + filled + 4)
     const bytes = block.subarray(0, filled)
     if (
-      bytesRead < filled + 4 ||
+      block.length < filled + 4 ||
       seed !== undefined && blockChecksum(seed, blockIndex, bytes) !== block.readUInt32LE(filled)
     ) {
-      return yield* corrupt(file.path, position, "a snapshot block is corrupt")
+      return yield* corrupt(file.path, headerSize + blockIndex * stride, "a snapshot block is corrupt")
     }
-    const from = offset + done - blockIndex * blockSize
-    const part = bytes.subarray(from, Math.min(filled, from + length - done))
-    result.set(part, done)
-    done += part.length
+    // Close the gaps that the checksums leave.
+    buffer.copyWithin((blockIndex - first) * blockSize, start, start + filled)
   }
-  return result
+  return buffer.subarray(offset % blockSize, offset % blockSize + length)
 })

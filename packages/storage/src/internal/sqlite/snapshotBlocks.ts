@@ -11,6 +11,7 @@ import type { SnapshotChunk, SnapshotTaken, StorageError } from "effect-raft/Sto
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { crc32 } from "../disk/crc32.ts"
+import * as DeadBuffers from "../disk/deadBuffers.ts"
 import { failed } from "../disk/file.ts"
 import { corruptRow } from "./corruptRows.ts"
 import type { Database, Statement } from "./database.ts"
@@ -38,6 +39,7 @@ class SnapshotBuffer {
 
   /** Appends bytes. Returns the statements that write any completed blocks. */
   push(bytes: Uint8Array): ReadonlyArray<Statement> {
+    DeadBuffers.collectIfDue(this.#size)
     this.#size += bytes.length
     this.#checksum = crc32(bytes, this.#checksum)
     const written: Array<Statement> = []
@@ -182,6 +184,7 @@ export class SnapshotBlocks {
       }
       const result = new Uint8Array(length)
       if (length === 0) return result
+      DeadBuffers.collectIfDue(offset)
       const first = Math.floor(offset / Tables.blockSize)
       const last = Math.floor((offset + length - 1) / Tables.blockSize)
       const [rows = []] = yield* this.#database.run("read", [Tables.findBlocks(current.number, first, last)])

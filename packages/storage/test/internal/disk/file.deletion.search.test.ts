@@ -348,8 +348,8 @@ describe("a long-running node", () => {
       const taken = yield* live({ directory }, (storage) => storage.takeSnapshot(1, bytes))
 
       assert.strictEqual(taken.size, 100 * chunkSize)
-      // When a chunk is pulled, the second-to-last one is already being written.
-      for (const [at, size] of sizes.entries()) assert.isAtLeast(size, (at - 1) * chunkSize - 65_536)
+      // When a chunk is pulled, at most 1 MiB of the earlier ones is unwritten.
+      for (const [at, size] of sizes.entries()) assert.isAtLeast(size, at * chunkSize - 2 ** 20)
     }))
 })
 

@@ -73,7 +73,8 @@ export class SnapshotSplitter {
       ? 0
       : new DataView(bytes.buffer, bytes.byteOffset).getUint32(magic.length))
     if (!hasNoTable && (bytes.length < headBytes || bytes.length < size)) {
-      this.waiting = bytes
+      // Copy the chunk, because the stream may reuse its buffer.
+      this.waiting = bytes === chunk ? new Uint8Array(chunk) : bytes
       return none
     }
     this.isHeaderDone = true
