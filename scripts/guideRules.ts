@@ -27,7 +27,7 @@ const taskPages: Readonly<Record<string, number>> = {
   deploy: 700,
   operating: 950,
   security: 625,
-  membership: 800,
+  membership: 820,
   backups: 800,
   monitoring: 625,
   upgrades: 550,

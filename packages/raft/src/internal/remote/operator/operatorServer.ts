@@ -110,7 +110,10 @@ export const serve = Effect.fnUntraced(
 
     yield* RequestFraming.serve(notes, (text) => {
       const request = text.length > maxRequestLength ? Option.none() : decode(text)
-      const response = Option.match(request, { onNone: () => Effect.succeed(notUnderstood), onSome: respond })
+      const response: Effect.Effect<Attached> = Option.match(request, {
+        onNone: () => Effect.succeed(notUnderstood),
+        onSome: respond
+      })
       return Effect.map(limiter.within(text.length, response, full), encode)
     })
   }

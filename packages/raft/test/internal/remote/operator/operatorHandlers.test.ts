@@ -121,7 +121,7 @@ it.effect.each([
   { field: "unknownField", expected: [] }
 ])("a chunk is an attachment only if the request allows it: $field", ({ expected, field }) =>
   Effect.gen(function*() {
-    const { attachments, remote } = yield* make(true, (request) => request.replace("allowsAttachment", field))
+    const { attachments, remote } = yield* make(true, (request: string) => request.replace("allowsAttachment", field))
     const { bytes } = yield* remote.ask(Functions.readSnapshot, { offset: 0, length: 1 })
     assert.deepStrictEqual([bytes, attachments], [Uint8Array.of(7), expected])
   }))
