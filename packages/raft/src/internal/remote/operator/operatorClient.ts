@@ -85,13 +85,14 @@ export class Remote {
       let error = new Unreachable({ node: this.#name, reason: "Silent", detail: noResponse })
       while (left > 0) {
         let start = nowOf(clock)
-        let attachment: Uint8Array | undefined
+        // `pop` drops the reference, because the closure may be collected much later.
+        const attachments: Array<Uint8Array> = []
         const result = yield* this.#endpoints.request(this.#name, text, {
           // Connecting has its own timeout, and does not count towards the response timeout.
           connect: Number.POSITIVE_INFINITY,
           limit: Math.min(left, attempts.limit("wait" in request ? request.wait : 0, text.length)),
           timeout: left,
-          onAttachment: (bytes) => void (attachment = bytes),
+          onAttachment: (bytes) => void attachments.push(bytes),
           onSend: () => void (start = nowOf(clock))
         })
         if (typeof result === "string") {
@@ -99,7 +100,7 @@ export class Remote {
           // Retry if the node is at capacity. That rejection is not final, because an earlier attempt may have started
           // the change.
           const isFull = "do" in request && Option.exists(response, (each) => "not" in each && each.not === "now")
-          if (Option.isSome(response) && !isFull) return { ...response.value, attachment }
+          if (Option.isSome(response) && !isFull) return { ...response.value, attachment: attachments.pop() }
         } else if (result.isCertain && result.isTimeout !== true) return yield* Effect.fail(result.unreachable)
         else if (result.unreachable.reason !== "Silent") error = result.unreachable
         attempts.failed(typeof result === "string" ? {} : result)

@@ -34,10 +34,12 @@ export const download = (remote: Pick<Remote, "ask">, node: string): Effect.Effe
         if (!isSameSnapshot(chunk.snapshot, snapshot)) {
           return fail(`a newer snapshot replaced the one at entry ${snapshot.index} during the download`)
         }
-        return chunk.bytes.length === size ? Effect.succeed(chunk.bytes) : partial
+        return chunk.bytes.length === size ? Effect.succeed([chunk.bytes]) : partial
       })
     }
     const indexes = Stream.range(1, Math.ceil(snapshot.size / length) - 1)
-    const rest = Stream.mapEffect(indexes, next, { concurrency: pipelineDepth })
+    // Take each chunk out of its fiber's result, which may stay in memory until a major garbage collection.
+    const results = Stream.mapEffect(indexes, next, { concurrency: pipelineDepth })
+    const rest = Stream.flattenIterable(Stream.map(results, (chunks) => chunks.splice(0)))
     return { snapshot, bytes: Stream.concat(Stream.succeed(first.bytes), rest) }
   })
