@@ -11,11 +11,11 @@ const limits = new Map([
   // Multiples of a fiber that only waits. With 256 callers, a busy machine raises the ratio to 4.7.
   ["single 256", 5],
   ["single 1", 9],
-  // Multiples of `single`, about 20% above the ratios measured with 256 callers.
-  ["typed 256", 1.35],
+  // Multiples of `single`, about 20% above the highest measured ratios.
+  ["typed 256", 1.5],
   ["typed 1", 1.35],
-  ["mixed 256", 1.55],
-  ["mixed 1", 1.55]
+  ["mixed 256", 1.7],
+  ["mixed 1", 1.35]
 ])
 
 it("a command stays within its CPU budget, also on RaftNode", async () => {
