@@ -36,7 +36,9 @@ const generate = (file: string, rows: number): void => {
   database.close()
 }
 
-/** Measures an operation and the background work that it causes. The members and the CLI are this process's children. */
+/**
+ * Measures an operation and the background work that it causes. The members and the CLI are this process's children.
+ */
 const costOf = async (what: string, operation: () => Promise<unknown>, { isQuick }: Options): Promise<Measured> => {
   const all = [process.pid]
   const [millis, bytes, start] = [CpuTime.millis(all), await ProcessTree.bytesRead(all), performance.now()]
