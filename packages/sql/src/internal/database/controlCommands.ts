@@ -1,7 +1,7 @@
 /** Applies the commands that have no statements. The caller provides the SQLite transaction. */
 import type { RowHash } from "../divergence/rowHash.ts"
 import { endsScan } from "../protocol/commandCodec.ts"
-import type { ControlCommand, LogCommand, Reply } from "../protocol/statement.ts"
+import type { ControlCommand, Reply } from "../protocol/statement.ts"
 import type { AppliedIndex } from "./appliedIndex.ts"
 import type { CommitTable } from "./commitTable.ts"
 
@@ -19,9 +19,6 @@ const skipped: Reply = {
 
 /** Whether open transactions must validate their results after the command. */
 export const changesData = ({ kind }: ControlCommand): boolean => kind === "upgrade" || kind === "vacuum"
-
-/** The reply that enters the outcome hash. A member whose `VACUUM` has failed still has the same rows as the others. */
-export const comparedReply = (command: LogCommand, reply: Reply): Reply => "mayFail" in command ? done : reply
 
 /** `index` is the command's log index. */
 export const apply = ({ appliedIndex, commits, rows }: Target, command: ControlCommand, index: number): Reply => {

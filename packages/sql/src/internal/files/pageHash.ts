@@ -76,7 +76,7 @@ export const hashPages = ({ isBTree, next, ownPage, pageSize }: Pages): string =
   let bytes = next()
   const usable = pageSize - bytes.readUInt8(20)
   // The header counts the commits, which depend on batching, and names the SQLite version of the last one. Its
-  // schema cookie counts only the `VACUUM` commands that have succeeded.
+  // schema cookie also counts a `VACUUM` that was repeated after a crash.
   bytes.fill(0, 24, 28).fill(0, 40, 44).fill(0, 92, headerBytes)
   for (let number = 1; bytes.length > 0; bytes = next()) {
     for (let at = 0; at < bytes.length; at += pageSize, number++) {

@@ -2,9 +2,8 @@
  * Turns the statement `VACUUM` into a log command, with which every member rewrites its file.
  *
  * Members use `VACUUM INTO`, which keeps row IDs, whereas a plain `VACUUM` would renumber them. `VACUUM INTO` still
- * changes the page numbers and the row order of `sqlite_schema`. Statements can read both, so all members vacuum
- * at the same log position. Each member first reports whether it has the space. A member that fails nevertheless keeps
- * its old file, and diverges only if a later write depends on those differences.
+ * changes the page numbers and the row order of `sqlite_schema`. Statements can read both, so all members must vacuum
+ * at the same log position. A member that cannot would diverge, so each member first reports whether it has the space.
  */
 import type { Raft } from "effect-raft/Raft"
 import type { Command as Entry } from "effect-raft/StateMachine"
@@ -15,7 +14,7 @@ import { isReply, replyOf } from "../client/localBackend.ts"
 import type { Database } from "../database/database.ts"
 import { freeBytes } from "../files/diskUsage.ts"
 import type { FormatUpgrade } from "../legacy/formatUpgrade.ts"
-import { allAnnounce, lacking, olderMembers } from "../legacy/memberSupport.ts"
+import { lacking, olderMembers } from "../legacy/memberSupport.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import { decodeNote, encodeNote, encodeV2, isVacuum } from "../protocol/commandCodec.ts"
 import type { Command, Reply } from "../protocol/statement.ts"
@@ -65,9 +64,7 @@ export class Vacuums {
       if (format.version === 1) return rejected("VACUUM needs format version 2, which this database has not reached")
       const full = (yield* findFull).join(", ")
       if (full !== "") return rejected(`VACUUM changed nothing: free up space for a copy of the database on ${full}`)
-      // 0.6.0 ignores `mayFail`, so members that all fail would get different hashes.
-      const mayFail = (yield* allAnnounce(raft, "sql-pages")) && { mayFail: true } as const
-      return yield* Effect.flatMap(raft.propose(encodeV2({ kind: "vacuum", ...mayFail })), replyOf)
+      return yield* Effect.flatMap(raft.propose(encodeV2({ kind: "vacuum" })), replyOf)
     })
     return {
       ...backend,

@@ -168,23 +168,25 @@ it("a member that has no space for the copy rejects the command and continues", 
 })
 
 it.effect.each([1, 2, 3])(
-  "if %i disks fill during the rewrite, no member is rebuilt, and a repeat aligns them",
+  "after VACUUM has failed on %i of 3 members, no transaction that reads the schema table is lost",
   (count) =>
     inVirtualTime(Effect.gen(function*() {
       const { everywhere, logged, node } = yield* makeCluster({ n1: 15, n2: 15, n3: 15 })
-      const { sql } = node("n1")
-      yield* sql.unsafe(`CREATE INDEX i ON t (n); ${createDocs}; ${thinOut}; CREATE TABLE last (n)`)
-      using restore = vi.spyOn(MemoryStore.prototype, "replacement")
+      yield* node("n1").sql`CREATE INDEX i ON t (n); CREATE TABLE last (n)`
       using compact = vi.spyOn(MemoryStore.prototype, "compact")
       for (let left = count; left > 0; left--) compact.mockImplementationOnce(() => assert.fail("the disk is full"))
-      yield* Effect.ignore(sql`VACUUM`)
-      yield* Effect.delay(sql`INSERT INTO t VALUES (1, 1); CREATE TABLE later (n UNIQUE)`, 2000)
+      yield* Effect.andThen(Effect.ignore(node("n1").sql`VACUUM`), Effect.sleep("15 seconds"))
+      const failed = logged(/disk is full.*run VACUUM again/).map((line) => line.slice(0, 2))
+      assert.lengthOf(failed, count)
+      const minority = members.find(({ id }) => failed.includes(id) !== (count === 2))!.id
+      const [{ sql }, other] = [node(minority), node(minority === "n1" ? "n2" : "n1")]
+      // The concurrent write makes every member validate the query's result, which includes a page number.
+      yield* Effect.forkChild(Effect.delay(other.sql`INSERT INTO last VALUES (1)`, 100))
+      yield* sql.withTransaction(Effect.andThen(
+        sql`SELECT * FROM sqlite_schema WHERE name = 'last'`,
+        Effect.delay(sql`INSERT INTO t VALUES (1, 1)`, 500)
+      ))
       assert.deepStrictEqual(yield* everywhere("SELECT n FROM t"), [[1], [1], [1]])
-      assert.isEmpty(restore.mock.calls)
-      assert.lengthOf(logged(/disk is full.*run VACUUM again/), count)
-      yield* sql`VACUUM`
-      const [first, ...others] = yield* everywhere("SELECT rowid, * FROM sqlite_schema")
-      assert.deepStrictEqual(others, [first, first])
     }))
 )
 
