@@ -242,7 +242,10 @@ export class FileHealth {
     return Effect.raceFirst(writer.call("checkFile"), Effect.forever(Effect.delay(dieIfStuck, pollInterval)))
   })
 
-  /** Verifies the WAL, because an idle node runs no checkpoint that would find damage. */
+  /**
+   * Verifies the WAL, because an idle node runs no checkpoint that would find damage. This call also bounds how long
+   * the apply pipeline buffers a command.
+   */
   readonly #pollWal: Effect.Effect<void> = Effect.suspend(() =>
     this.#found === undefined ? this.#options.writer.call("pollWal", maxPolledBytes) : Effect.void
   )
@@ -301,8 +304,9 @@ export class FileHealth {
       const message = lackOfSpace(file)
       return message === undefined ? Effect.void : raise("room", file, message)
     })
-    const polls = [this.#verify, this.#pollWal, this.#pollSuspended, pollSpace].map((poll) =>
-      Effect.delay(Effect.ignoreCause(poll), pollInterval)
+    // The polls that call the writer have their own timer, because they wait behind a stuck entry.
+    const polls = [[this.#verify, this.#pollWal], [this.#pollSuspended, pollSpace]].map((group) =>
+      Effect.delay(Effect.forEach(group, (poll) => Effect.ignoreCause(poll), { discard: true }), pollInterval)
     )
     return [confirm, ...polls].reduce<Effect.Effect<never>>(
       (others, task) => Effect.raceFirst(others, Effect.forever(task)),
