@@ -1,11 +1,10 @@
 /**
  * Decides which commands the apply pipeline must not hold back, because a reactive query or a job queue may be waiting
- * for their changes.
+ * for their changes, or because they may change the schema.
  *
- * A command can change a table only if its SQL names that table or one of its sources. That also holds for a command
- * that adds a source. The names are searched in the encoded command: a false match only applies it sooner.
+ * A command can change a table only if its SQL names that table or one of its sources. The names are searched in the
+ * encoded command: a false match only applies it sooner.
  */
-import type { Command } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Reactivity } from "effect/reactivity/Reactivity"
@@ -20,12 +19,17 @@ import { type Subscriptions, subscriptionsOf } from "./subscriptions.ts"
 /** With more names than this, every command counts as observed, because the search would cost more than it saves. */
 const maxNames = 100
 
+/**
+ * Until a schema change is applied, a write that it has made slow still skips its trial: see `workers/writeTrial.ts`.
+ * Any byte can precede the keyword in an encoded command.
+ */
+const schemaChange = /(?:alter|analyze|create|drop)\b/i
+
 /** Only the ASCII words of a name are compared, because SQL may escape its other characters. */
 const mentions = (text: string, name: string): boolean => name.split(/\W+/).every((word) => text.includes(word))
 
-const mayChange = ({ payload }: Command, subscriptions: Subscriptions, sources: TableSources): boolean => {
+const mayChange = (text: string, subscriptions: Subscriptions, sources: TableSources): boolean => {
   if (subscriptions.size > maxNames) return true
-  const text = Buffer.from(payload.buffer, payload.byteOffset, payload.length).toString("latin1").toLowerCase()
   const names = new Set(subscriptions.keys())
   // This loop also visits the names that it adds.
   for (const name of names) {
@@ -50,10 +54,12 @@ export const make = Effect.fnUntraced(
       Effect.forever(Effect.all([needsSources.await, Effect.ignoreCause(load), needsSources.close]))
     )
     feed.onPoll = () => pipeline.flush()
-    pipeline.isObserved = (command) => {
+    pipeline.isObserved = ({ payload }) => {
       if (feed.isAwaited) return true
+      const text = Buffer.from(payload.buffer, payload.byteOffset, payload.length).toString("latin1")
+      if (schemaChange.test(text)) return true
       if (subscriptions.size === 0) return false
-      if (schema.sources !== undefined) return mayChange(command, subscriptions, schema.sources)
+      if (schema.sources !== undefined) return mayChange(text.toLowerCase(), subscriptions, schema.sources)
       needsSources.openUnsafe()
       return true
     }

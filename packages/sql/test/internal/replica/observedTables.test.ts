@@ -81,3 +81,17 @@ it.effect("a remote client's poll gets the buffered writes and the next one", ()
     yield* TestClock.adjust(1)
     assert.isTrue(yield* isPrompt(order))
   }))
+
+it.effect.each([
+  "CREATE TRIGGER ship AFTER INSERT ON orders BEGIN DELETE FROM posts; END",
+  "alter table orders add total",
+  "/* unused */ Drop\nVIEW recent"
+])(
+  "a schema change is prompt without a subscriber, so that later writes get a new trial: %j",
+  (sql) =>
+    Effect.gen(function*() {
+      const { isPrompt } = yield* start
+      const all = yield* Effect.forEach([sql, `${order} RETURNING id AS created_at`], isPrompt)
+      assert.deepStrictEqual(all, [true, false])
+    })
+)
