@@ -138,3 +138,31 @@ it.effect.each(["becomes a dead letter", "is removed by a command"])(
       }))
   }
 )
+
+it.effect("an item is not charged for the deaths during which it only waits for its turn", () => {
+  const [runs, letters] = [[] as Array<string>, [] as Array<string>]
+  // The healthy outbox starts later, so the deadly one gets each turn.
+  const outbox = (name: string, delay: number) =>
+    Outbox.make({
+      name,
+      next: Stream.unwrap(Effect.as(Effect.sleep(delay), Replicated.watch(Orders, "NextMail"))),
+      execute: () => Effect.andThen(Effect.sync(() => runs.push(name)), Effect.never),
+      done: () => Effect.never,
+      deadLetter: () => Effect.sync(() => letters.push(name))
+    })
+  const node = (options: Raft.Options) =>
+    Layer.provideMerge(
+      Layer.merge(outbox("deadly", 0), outbox("healthy", 1000)),
+      Replicated.node([Orders.layer, Locks.layer], options)
+    )
+  return TestCluster.scenario(node, (cluster) =>
+    Effect.gen(function*() {
+      yield* cluster.leader.run(Orders.use((orders) => orders.Place()))
+      for (let deaths = 0; deaths < 10; deaths++) {
+        yield* cluster.start(yield* Effect.delay(cluster.leader.kill, "20 seconds"))
+      }
+      yield* Effect.sleep("20 seconds")
+      assert.deepStrictEqual(letters, ["deadly"])
+      assert.lengthOf(runs.filter((name) => name === "healthy"), 2)
+    }), { nodes: 1 })
+})

@@ -16,7 +16,16 @@ import { defaultAttempts } from "./retries.ts"
 /** The markers of an item that a command has removed expire after this many milliseconds. */
 const markerLifetime = 7 * 24 * 60 * 60_000
 
-/** Marks the item until the scope closes, and returns the count of earlier deaths, up to `defaultAttempts`. */
+export interface Deaths {
+  /** How many processes have died with the item, up to `defaultAttempts`. */
+  readonly deaths: number
+  /** Marks the item. It precedes the first run directly, so that an item that waits for its turn is not charged. */
+  readonly mark: Effect.Effect<void>
+}
+
+export const uncounted: Deaths = { deaths: 0, mark: Effect.void }
+
+/** The item's marker lasts until the scope closes. */
 export const count = Effect.fnUntraced(function*(outbox: string, item: unknown, gate: Gate) {
   const [locks, hash] = [yield* Locks, Hash.hash(item)]
   const nameOf = (death: number) => `effect-raft/outbox ${outbox} ${hash} ${death}`
@@ -38,10 +47,11 @@ export const count = Effect.fnUntraced(function*(outbox: string, item: unknown, 
   })
   // A failed request must not stop the outbox, so it only leaves this attempt uncounted.
   const isMarked = () =>
-    Effect.match(locks.Acquire({ name: nameOf(deaths), millis: markerLifetime, at: 0 }), {
-      onSuccess: () => false,
-      onFailure: ({ _tag }) => _tag === "Held"
+    Effect.match(locks.Token({ name: nameOf(deaths) }), {
+      onSuccess: (token) => token !== undefined,
+      onFailure: () => false
     })
   while (deaths < defaultAttempts && (yield* isMarked())) deaths++
-  return deaths
+  const acquire = Effect.ignore(locks.Acquire({ name: nameOf(deaths), millis: markerLifetime, at: 0 }))
+  return { deaths, mark: deaths < defaultAttempts ? yield* Effect.cached(acquire) : Effect.void }
 })

@@ -9,6 +9,7 @@ import type { Fatal } from "../../RaftError.ts"
 import * as Handler from "../work/handler.ts"
 import * as Isolation from "../work/isolation.ts"
 import type { Gate } from "../work/shutdown.ts"
+import type { Deaths } from "./deaths.ts"
 import { backoff, backoffLimits, defaultAttempts, endOnDefect, type OnFatal, retryForever, retryOn } from "./retries.ts"
 
 /** An outbox with its options; see `Outbox.Options`. */
@@ -22,11 +23,9 @@ export interface Outbox<Item, E, R> extends Handler.Limits {
   readonly skipsOutdated?: boolean | undefined
 }
 
-export interface Delivery<Item> {
+export interface Delivery<Item> extends Deaths {
   readonly item: Item
   readonly token: number
-  /** How many processes have died with this item; see `deaths.ts`. */
-  readonly deaths: number
   readonly gate: Gate
   readonly isOutdated: (attempts: number) => Effect.Effect<boolean>
   /** Like `isOutdated`, whatever `skipsOutdated` says. */
@@ -68,11 +67,11 @@ const scheduleOf = <Item, E, R>({ deadLetter, name, retry }: Outbox<Item, E, R>)
  */
 export const deliver = Effect.fnUntraced(function*<Item, E, R>(
   outbox: Outbox<Item, E, R>,
-  { deaths, gate, isOutdated, isRemoved, item, onFatal, token }: Delivery<Item>
+  { deaths, gate, isOutdated, isRemoved, item, mark, onFatal, token }: Delivery<Item>
 ): Effect.fn.Return<boolean, Fatal, R | Locks.Locks> {
   const { deadLetter, name, timeout, work } = outbox
   const handler = Handler.within(Handler.call((context) => work(item, token, context)), timeout)
-  const run = Effect.andThen(gate.enter, Handler.observed({ kind: "outbox", name }, undefined, handler))
+  const run = Effect.all([mark, gate.enter, Handler.observed({ kind: "outbox", name }, undefined, handler)])
   const isolation = yield* Isolation.current
   let attempts = 0
   const attempt = Effect.gen(function*() {

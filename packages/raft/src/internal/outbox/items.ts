@@ -65,11 +65,11 @@ const processOne = <Item, E, R>(
       skipsOutdated !== true || attempts < minAttempts(holder.skips, deadLetter !== undefined)
         ? Effect.succeed(false)
         : watches.isOutdated(item)
-    const deaths = holder.hasProgressed ? 0 : yield* Scope.provide(Deaths.count(name, item, gate), scope)
+    const deaths = holder.hasProgressed ? Deaths.uncounted : yield* Scope.provide(Deaths.count(name, item, gate), scope)
     const isDelivered = yield* deliver(outbox, {
       item,
       token,
-      deaths,
+      ...deaths,
       gate,
       isOutdated,
       isRemoved: watches.isOutdated(item),

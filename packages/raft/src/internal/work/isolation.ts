@@ -54,17 +54,17 @@ export class Isolation {
    * for `maxWaitMillis` at most, and then runs beside the other suspect.
    */
   during<A, E, R>(suspect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    return Effect.gen({ self: this }, function*() {
-      const deadline = Monotonic.nowOf(this.clock) + maxWaitMillis
-      for (let left = maxWaitMillis; left > 0 && !this.isFree; left = deadline - Monotonic.nowOf(this.clock)) {
-        yield* Effect.timeoutOption(this.awaitFree, Math.ceil(left))
-      }
-      return yield* Effect.acquireUseRelease(
-        Effect.sync(() => this.tryStart()),
-        () => suspect,
-        (end) => Effect.sync(() => end?.())
-      )
-    })
+    return Effect.uninterruptibleMask((restore) =>
+      Effect.gen({ self: this }, function*() {
+        const deadline = Monotonic.nowOf(this.clock) + maxWaitMillis
+        for (let left = maxWaitMillis; left > 0 && !this.isFree; left = deadline - Monotonic.nowOf(this.clock)) {
+          yield* restore(Effect.timeoutOption(this.awaitFree, Math.ceil(left)))
+        }
+        // The fiber must not yield between the check and the start.
+        const end = this.tryStart()
+        return yield* Effect.ensuring(restore(suspect), Effect.sync(() => end?.()))
+      })
+    )
   }
 }
 
