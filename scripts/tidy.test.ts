@@ -51,12 +51,12 @@ describe("tidy", () => {
   it("rejects a guide page that exceeds its word budget or has none", () => {
     assert.deepStrictEqual(
       violations({
-        "docs/guide/reads.md": "word\n".repeat(351),
-        "docs/guide/watching.md": "word ".repeat(500),
+        "docs/guide/reads.md": "word\n".repeat(376),
+        "docs/guide/watching.md": "word ".repeat(550),
         "docs/guide/new.md": ""
       }),
       [
-        "docs/guide/reads.md:1: the page has 351 words (maximum 350)",
+        "docs/guide/reads.md:1: the page has 376 words (maximum 375)",
         "docs/guide/new.md:1: the page needs a word budget in scripts/guideRules.ts"
       ]
     )

@@ -134,6 +134,8 @@ it.effect("at 400 lone inserts per second, a follower makes at most 0.15 SQLite 
     const machine = Machine.make({ call, pipeline, onReplaced: () => {} }, () => {})
     const apply = (index: number, sql: string) =>
       machine.apply([{ position: { term: 1, index }, payload: encode(command(request(sql))), now: 2.5 * index }])
+    // A subscriber is the costlier case, because each insert is then due within 20 ms.
+    pipeline.isObserved = () => true
     yield* Effect.forkChild(pipeline.run)
     yield* apply(1, "CREATE TABLE t (n)")
     const control = vi.spyOn(SqliteConnection.prototype, "control")
