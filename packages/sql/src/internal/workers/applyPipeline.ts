@@ -7,8 +7,8 @@
  *
  * Most commands have no caller that waits for the writer. They are buffered until the next call, and then share one
  * message and one SQLite commit. Each of those costs more than applying a command. That call comes from a local
- * request, or within a second from the poll of `FileHealth`. Commands that a subscriber may observe wait only for
- * `flushDelay`.
+ * request, or within a second from the poll of `FileHealth`. Schema changes, and commands that a subscriber may
+ * observe, wait only for `flushDelay`.
  */
 import type { Command } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
@@ -74,7 +74,7 @@ export class ApplyPipeline {
   #last: Group | undefined
   /** The error that stopped the database, such as a full disk. */
   failure: string | undefined
-  /** Whether a subscriber may be waiting for the command's changes. See `replica/observedTables.ts`. */
+  /** Whether the command may change the schema or a subscribed table. See `replica/observedTables.ts`. */
   isObserved: (command: Command) => boolean = () => false
 
   constructor(apply: Apply, timeout = Number.POSITIVE_INFINITY) {
