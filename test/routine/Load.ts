@@ -23,6 +23,9 @@ export interface Options {
 
 export type Event = readonly [name: string, operation: Effect.Effect<unknown, string, Scope.Scope>]
 
+/** The operation of a row that measures only the load. It starts no background work. */
+export const idle = Effect.sleep("5 seconds")
+
 const decodeKeys = Schema.decodeSync(Schema.fromJsonString(Schema.Array(Schema.String)))
 
 /** Compares each member's keys with the acknowledged ones. A failed write may be stored, but only once. */
@@ -60,8 +63,8 @@ const auditRuns = ({ lifetimes }: Cluster, rows: ReadonlyArray<Row>, row: Row, s
 
 /** Waits for snapshots, comparisons and archive copies, so that their effects count for the event that caused them. */
 const untilQuiet = ({ members }: Cluster, { limitMillis, quietMillis, rate }: Options) => {
-  // The requests read less than this, and a scan of the database reads more.
-  const quiet = { millis: quietMillis, maxBytesPerSecond: 1_000_000 + 100_000 * rate }
+  // The requests and the periodic file checks read less than this, and a scan of the database reads more.
+  const quiet = { millis: quietMillis, maxBytesPerSecond: 4_000_000 + 100_000 * rate }
   const pids = [...members.values()].map(({ pid }) => pid)
   return Effect.timeoutOrElse(Effect.promise((signal) => ProcessTree.untilQuiet(pids, quiet, signal)), {
     duration: limitMillis / 6,
@@ -132,7 +135,7 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
     yield* Effect.log(name)
     yield* operation.pipe(
       Effect.ensuring(Effect.sync(() => row.millis = performance.now() - start)),
-      Effect.andThen(observe),
+      Effect.andThen(operation === idle ? Effect.void : observe),
       Effect.andThen(at === events.length - 1 ? finish : Effect.void),
       Effect.andThen(audit(row, at === events.length - 1)),
       Effect.raceFirst(cluster.crashed),

@@ -42,8 +42,7 @@ export const measure = (given: Partial<Record<keyof typeof Flags.Type | "json", 
       limitMillis: 1_800_000
     }
     const { cluster, events } = yield* Routine.prepare(options)
-    const idle = Effect.sleep("5 seconds")
-    const rows = yield* Load.during(cluster, [["before", idle], ...events, ["after", idle]], options)
+    const rows = yield* Load.during(cluster, [["before", Load.idle], ...events, ["after", Load.idle]], options)
     const faults = rows.flatMap(Report.faultsOf)
     yield* Console.log(`\n${Report.tableOf(rows)}\n`)
     for (const line of [...rows.flatMap(Report.stallsOf), ...faults]) yield* Console.log(`- ${line}`)
