@@ -12,7 +12,7 @@ const readThreads = async (pid: number, file: string): Promise<string> => {
   return (await Promise.all(threads.map((thread) => read(`/proc/${pid}/task/${thread}/${file}`)))).join("\n")
 }
 
-const treeOf = async (pids: Pids): Promise<Pids> => {
+export const treeOf = async (pids: Pids): Promise<Pids> => {
   const children = (await Promise.all(pids.map((pid) => readThreads(pid, "children")))).join(" ").match(/\d+/g)
   return children === null ? pids : [...pids, ...await treeOf(children.map(Number))]
 }

@@ -8,6 +8,7 @@
  */
 import { Buffer } from "node:buffer"
 import { fstatSync, openSync, readSync, statSync } from "node:fs"
+import { constants, getPriority, setPriority } from "node:os"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { ownTable } from "../determinism/authorizer.ts"
@@ -32,6 +33,14 @@ interface Opened {
   readonly descriptors: { readonly main: number; readonly wal: number }
   readonly pageSize: number
   readonly pageCount: number
+}
+
+const lowerPriority = (): void => {
+  try {
+    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL))
+  } catch {
+    // A sandbox may forbid it.
+  }
 }
 
 export class SnapshotReader {
@@ -97,8 +106,10 @@ export class SnapshotReader {
     return bytes
   }
 
-  /** Hashes all pages. Call it instead of `next`. */
+  /** Hashes all pages, and leaves this process at a low priority. Call it instead of `next`. */
   digest(): string {
+    // All members hash at the same time, so no quorum would be left to serve requests at full speed.
+    lowerPriority()
     const { database, pageSize } = this.#state
     const own = database.prepare("SELECT rootpage FROM sqlite_schema WHERE type = 'table' AND name = ?").get(ownTable)
     const isBTree = (number: number) => this.#scrubber?.isBTree(number) === true

@@ -3,8 +3,10 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork, Operator, Part, RaftConfig } from "effect-raft"
 import { existsSync } from "node:fs"
+import { constants, getPriority } from "node:os"
 import { join } from "node:path"
 import { busyMachine } from "../../../../../test/busyMachine.ts"
+import { treeOf } from "../../../../../test/ProcessTree.ts"
 import { PageComparison } from "../../../src/internal/divergence/pageComparison.ts"
 import { decodeNote, encodeNote, encodeV2 } from "../../../src/internal/protocol/commandCodec.ts"
 import * as Replica from "../../../src/internal/replica/openReplica.ts"
@@ -50,6 +52,26 @@ it.live("equal pages end a comparison during writes, and rows end it while a mem
     assert.strictEqual(count(Large.byPages), 2)
     assert.isAbove(count(Large.byRows), 0)
   })))
+
+it.live.skipIf(process.platform !== "linux")(
+  "pages are hashed at a lower priority than requests",
+  () =>
+    Large.withLogs(Effect.fnUntraced(function*(count) {
+      const { operator } = yield* setUp
+      const isLow = (pid: number) =>
+        Effect.orElseSucceed(
+          Effect.try(() => getPriority(pid) >= constants.priority.PRIORITY_BELOW_NORMAL),
+          () => false
+        )
+      const low = Effect.flatMap(Effect.promise(() => treeOf([process.pid])), (pids) => Effect.filter(pids, isLow))
+      const before = yield* low
+      const during = yield* Effect.raceFirst(
+        Effect.repeat(low, { until: (pids) => pids.length > before.length }),
+        Effect.as(Effect.replicateEffect(Large.compareByPages(operator, count), 10), before)
+      )
+      assert.isAbove(during.length, before.length)
+    }))
+)
 
 it.live("the rows reveal a changed value, and the rebuilt member has equal pages", () =>
   Large.withLogs(Effect.fnUntraced(function*(count) {
