@@ -1,6 +1,9 @@
 /** The script with which a worker process runs the sources on its standard input. See `workerSources.ts`. */
 
-/** The script is a single line, because process listings show it. */
+/**
+ * The script is a single line, because process listings show it. Node writes its compile cache, if enabled, only at a
+ * normal exit. Workers are killed instead, so the script flushes the cache.
+ */
 export const loader = `
 const sources = new Map(await (await import("node:stream/consumers")).json(process.stdin));
 const nodeModule = await import("node:module");
@@ -16,4 +19,5 @@ else nodeModule.registerHooks({
     ? { ...moduleOf(sources.get(url), url.endsWith(".ts")), shortCircuit: true }
     : next(url, context)
 });
-await import(sources.keys().next().value)`.replaceAll(/\s+/g, " ")
+await import(sources.keys().next().value);
+nodeModule.flushCompileCache?.()`.replaceAll(/\s+/g, " ")
