@@ -2,7 +2,7 @@
  * The query that counts the jobs of a table by queue. It is plain text, because the metrics run it on a `SqlClient` and
  * the CLI in an operator's session. It needs no index beyond those of the workers, so a job pays nothing for it.
  */
-import { quote } from "../database/catalog.ts"
+import { quote } from "../parsing/scanner.ts"
 
 /** The jobs of one queue. `waiting` includes the delayed jobs, and `running` those whose worker has died. */
 export interface JobCounts {

@@ -1,8 +1,8 @@
 /** What an operator sees of the job tables, and the retry of a failed job. Members need no support for either. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import { literal, quote } from "../database/catalog.ts"
 import type { Session } from "../operator/consoleSession.ts"
+import { literal, quote } from "../parsing/scanner.ts"
 import * as JobCounts from "./jobCounts.ts"
 
 /** How many failures of a table are listed, and how many characters of each cause. */
