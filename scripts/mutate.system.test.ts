@@ -73,6 +73,6 @@ it("the tests of the stores, SQL and CLI packages apply to all of their sources"
   const [mutant = assert.fail()] = mutants
   const layersOf = (file: string) => layersFor({ ...mutant, file }).map(({ name }) => name)
   assert.include(layersOf("packages/stores/src/internal/cluster/service/writeHandlers.ts"), "stores")
-  assert.include(layersOf("packages/sql/src/internal/database/executor.ts"), "databases")
+  assert.include(layersOf("packages/sql/src/internal/sqlite/database/executor.ts"), "databases")
   assert.include(layersOf("packages/cli/src/internal/terminal/table.ts"), "commands")
 })

@@ -16,7 +16,7 @@ export const sampledSearches: ReadonlyArray<string> = [
   "packages/raft/test/simulation.search.test.ts",
   "packages/raft/test/internal/parts/partNode.faults.search.test.ts",
   "packages/sql/test/accounts.search.test.ts",
-  "packages/sql/test/internal/database/database.workloads.search.test.ts",
+  "packages/sql/test/internal/sqlite/database/database.workloads.search.test.ts",
   "packages/storage/test/internal/wal/logRecovery.fuzz.search.test.ts",
   "packages/stores/test/faults.search.test.ts",
   "test/wholenode.search.test.ts"

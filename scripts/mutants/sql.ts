@@ -8,7 +8,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "return isUnchanged || this.#digest(step, outcome) === step.resultDigest",
     replace: "return isUnchanged || step.resultDigest !== undefined",
     removes: "validates a transaction's reads at its position in the log",
-    test: "packages/sql/test/internal/database/executor.reuse.test.ts"
+    test: "packages/sql/test/internal/sqlite/database/executor.reuse.test.ts"
   },
   {
     name: "rollback-loses-other-commands",
@@ -16,7 +16,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "if (this.#isTransaction && !this.#connection.hasChangedPlans) continue",
     replace: "if (!this.#connection.hasChangedPlans) continue",
     removes: "reapplies the other commands of a batch after one command rolls back the whole batch",
-    test: "packages/sql/test/internal/database/database.workloads.search.test.ts"
+    test: "packages/sql/test/internal/sqlite/database/database.workloads.search.test.ts"
   },
   {
     name: "late-foreign-key-fails-other-commands",
@@ -24,7 +24,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "this.#defersWork || isInTransition",
     replace: "isInTransition",
     removes: "commits the SQLite transaction after each command if foreign keys are deferred",
-    test: "packages/sql/test/internal/database/database.workloads.search.test.ts"
+    test: "packages/sql/test/internal/sqlite/database/database.workloads.search.test.ts"
   },
   {
     name: "optimistic-run-is-reused-for-another-command",
@@ -32,7 +32,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "one.sql === other.sql && ",
     replace: "",
     removes: "compares a command with its optimistic execution, even if a remote client reuses a seed",
-    test: "packages/sql/test/internal/database/executor.reuse.test.ts"
+    test: "packages/sql/test/internal/sqlite/database/executor.reuse.test.ts"
   },
   {
     name: "early-reply-ignores-the-position",
@@ -40,7 +40,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "&& reply.after === command.base",
     replace: "",
     removes: "waits for the applied reply if another command was committed first",
-    test: "packages/sql/test/internal/client/localBackend.test.ts"
+    test: "packages/sql/test/internal/member/backend/localBackend.test.ts"
   },
   {
     name: "query-overtakes-commands",
@@ -56,7 +56,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "log === null || Math.abs(log) !== own.incarnation",
     replace: "log === null",
     removes: "rejects a database that belongs to another log",
-    test: "packages/sql/test/internal/files/ownership.system.test.ts"
+    test: "packages/sql/test/internal/sqlite/files/ownership.system.test.ts"
   },
   {
     name: "abandoned-history-is-kept",
@@ -64,7 +64,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "yield* this.#setAside(\"orphaned\", abandoned)",
     replace: "yield* Effect.logDebug(abandoned)",
     removes: "sets aside a database whose last commands a disaster recovery has dropped",
-    test: "packages/sql/test/internal/files/ownership.system.test.ts"
+    test: "packages/sql/test/internal/sqlite/files/ownership.system.test.ts"
   },
   {
     name: "failed-statement-keeps-rows",
@@ -72,7 +72,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "isTransaction() && !isResolved(error)) control(undo)",
     replace: "false) control(undo)",
     removes: "undoes the rows that a failed statement has written",
-    test: "packages/sql/test/internal/semantics/semantics.test.ts"
+    test: "packages/sql/test/internal/sqlite/semantics/semantics.test.ts"
   },
   {
     name: "digest-omits-the-error-message",
@@ -80,7 +80,7 @@ export const sql: ReadonlyArray<Row> = [
     find: " ${shortHash(message)}",
     replace: "",
     removes: "detects that a handled error names another constraint",
-    test: "packages/sql/test/internal/semantics/semantics.test.ts"
+    test: "packages/sql/test/internal/sqlite/semantics/semantics.test.ts"
   },
   {
     name: "row-indexed-by-the-clock",
@@ -88,7 +88,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "if (guarded.length === 0) return run()",
     replace: "if (guarded.length >= 0) return run()",
     removes: "rejects a row that makes an index read the clock",
-    test: "packages/sql/test/internal/semantics/semantics.test.ts"
+    test: "packages/sql/test/internal/sqlite/semantics/semantics.test.ts"
   },
   {
     name: "rebuild-deletes-child-rows",
@@ -96,7 +96,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "      return isKey\n",
     replace: "      return false\n",
     removes: "suppresses cascading actions while foreign keys are off",
-    test: "packages/sql/test/internal/semantics/semantics.test.ts"
+    test: "packages/sql/test/internal/sqlite/semantics/semantics.test.ts"
   },
   {
     name: "failed-pragma-defers-foreign-keys",
@@ -104,7 +104,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "this.#foreignKeys.undoPragma()",
     replace: "void 0",
     removes: "keeps a failed pragma from affecting other transactions",
-    test: "packages/sql/test/internal/semantics/semantics.test.ts"
+    test: "packages/sql/test/internal/sqlite/semantics/semantics.test.ts"
   },
   {
     name: "rolled-back-search-option-remains",
@@ -112,7 +112,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "return this.#hasChangedPlans || this.#hasSetOption",
     replace: "return this.#hasChangedPlans",
     removes: "discards an FTS5 option that was rolled back",
-    test: "packages/sql/test/internal/semantics/semantics.test.ts"
+    test: "packages/sql/test/internal/sqlite/semantics/semantics.test.ts"
   },
   {
     name: "upgrade-keeps-old-indexes",
@@ -120,7 +120,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "callsChangedFunction(tokensOf(String(sql)))",
     replace: "sql === null",
     removes: "rebuilds indexes on changed functions in the format upgrade",
-    test: "packages/sql/test/internal/semantics/semantics.test.ts"
+    test: "packages/sql/test/internal/sqlite/semantics/semantics.test.ts"
   },
   {
     name: "upgrade-changes-generated-columns",
@@ -128,7 +128,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "dependencies.length > 0",
     replace: "dependencies.length < 0",
     removes: "rejects a format upgrade that would change a row",
-    test: "packages/sql/test/internal/legacy/format1/upgradeCheck.test.ts"
+    test: "packages/sql/test/internal/sqlite/legacy/format1/upgradeCheck.test.ts"
   },
   {
     name: "index-depends-on-the-time",
@@ -136,7 +136,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "if (dependsOnTime(sql))",
     replace: "if (false)",
     removes: "rejects an index that depends on the time of a statement",
-    test: "packages/sql/test/internal/database/executor.test.ts"
+    test: "packages/sql/test/internal/sqlite/database/executor.test.ts"
   },
   {
     name: "plans-follow-from-what-is-gone",
@@ -144,7 +144,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "this.database.exec(\"PRAGMA writable_schema = RESET\")",
     replace: "",
     removes: "plans queries from the current database contents, as a restarted node would",
-    test: "packages/sql/test/internal/database/database.workloads.search.test.ts"
+    test: "packages/sql/test/internal/sqlite/database/database.workloads.search.test.ts"
   },
   {
     name: "unknown-write-is-sent-again",
@@ -168,7 +168,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "request.headers[\"origin\"] !== undefined",
     replace: "false",
     removes: "rejects requests from browsers",
-    test: "packages/sql/test/internal/remote/remoteBackend.system.test.ts"
+    test: "packages/sql/test/internal/client/remote/remoteBackend.system.test.ts"
   },
   {
     name: "diverged-database-is-not-marked",
@@ -176,7 +176,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "return call(\"markForDiscard\")",
     replace: "return Effect.void",
     removes: "sets a diverged database aside before it is rebuilt",
-    test: "packages/sql/test/internal/divergence/selfRepair.system.test.ts"
+    test: "packages/sql/test/internal/member/divergence/selfRepair.system.test.ts"
   },
   {
     name: "changed-rows-are-not-hashed",
@@ -184,7 +184,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "    this.outcomes.afterStatement(request, outcome)\n",
     replace: "",
     removes: "notices that a statement changed another number of rows on one member",
-    test: "packages/sql/test/internal/divergence/outcomeHash.test.ts"
+    test: "packages/sql/test/internal/sqlite/hashes/outcomeHash.test.ts"
   },
   {
     name: "write-needs-no-quorum-of-outcomes",
@@ -192,7 +192,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "2 * others.length > voters.length",
     replace: "false",
     removes: "acknowledges a write only if a quorum has its outcome, while SQLite versions differ",
-    test: "packages/sql/test/internal/legacy/format4/mixedVersions.search.test.ts"
+    test: "packages/sql/test/internal/member/legacy/format4/mixedVersions.search.test.ts"
   },
   {
     name: "write-needs-no-verdict",
@@ -200,7 +200,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "if (needsVerdict(gate))",
     replace: "if (false)",
     removes: "acknowledges a write during a change of SQLite version only once its result has won",
-    test: "packages/sql/test/internal/runtimes/transition.test.ts"
+    test: "packages/sql/test/internal/member/versions/transition.test.ts"
   },
   {
     name: "rebuild-replays-another-sqlite",
@@ -208,7 +208,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "&& !record.isNative ?",
     replace: "&& false ?",
     removes: "a rebuild refuses the writes of another SQLite version",
-    test: "packages/sql/test/internal/runtimes/transition.test.ts"
+    test: "packages/sql/test/internal/member/versions/transition.test.ts"
   },
   {
     name: "unchecked-member-votes",
@@ -216,7 +216,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "isBest ? 1 : 0",
     replace: "1",
     removes: "a member that has replayed another version's writes abstains",
-    test: "packages/sql/test/internal/runtimes/transition.test.ts"
+    test: "packages/sql/test/internal/member/versions/transition.test.ts"
   },
   {
     name: "changed-file-is-trusted-until-a-write",
@@ -224,7 +224,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "if (hadContent) this.#needsSample.openUnsafe()",
     replace: "",
     removes: "checks its database for divergence after a restart, even without writes",
-    test: "packages/sql/test/internal/divergence/selfRepair.system.test.ts"
+    test: "packages/sql/test/internal/member/divergence/selfRepair.system.test.ts"
   },
   {
     name: "transaction-succeeds-before-its-late-checks",
@@ -232,7 +232,7 @@ export const sql: ReadonlyArray<Row> = [
     find: " && command.isFinal",
     replace: "",
     removes: "does not acknowledge a transaction before deferred foreign keys are checked",
-    test: "packages/sql/test/internal/client/localBackend.test.ts"
+    test: "packages/sql/test/internal/member/backend/localBackend.test.ts"
   },
   {
     name: "abandoned-statement-keeps-running",
@@ -256,7 +256,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "needsTrial(command)",
     replace: "command.steps.every(needsTrial)",
     removes: "tries a command if any of its statements is unproven",
-    test: "packages/sql/test/internal/workers/writeTrial.test.ts"
+    test: "packages/sql/test/internal/member/backend/writeTrial.test.ts"
   },
   {
     name: "fast-recursion-counts-as-proven",
@@ -264,7 +264,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "else if (isLoop && head !== \"Yield\") return false",
     replace: "",
     removes: "tries a recursive write every time",
-    test: "packages/sql/test/internal/workers/writeTrial.test.ts"
+    test: "packages/sql/test/internal/member/backend/writeTrial.test.ts"
   },
   {
     name: "skip-undoes-an-acknowledged-write",
@@ -287,7 +287,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "if (this.#aborted !== undefined) return Exit.failCause(this.#aborted)",
     replace: "",
     removes: "aborts a transaction whose savepoint could not be rolled back",
-    test: "packages/sql/test/internal/remote/remoteBackend.transactions.system.test.ts"
+    test: "packages/sql/test/internal/client/remote/remoteBackend.transactions.system.test.ts"
   },
   {
     name: "evicted-commit-is-applied-again",
@@ -295,7 +295,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "this.#isAfterHorizon(id) ? undefined : expired",
     replace: "undefined",
     removes: "rejects a commit that is too old to deduplicate",
-    test: "packages/sql/test/internal/database/commitTable.test.ts"
+    test: "packages/sql/test/internal/sqlite/database/commitTable.test.ts"
   },
   {
     name: "repeated-commit-did-not-happen",
@@ -303,7 +303,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "[\"Failed\", \"NeedsAll\"].includes(result.head._tag) : !wasNotSent(result)",
     replace: "false : !wasNotSent(result)",
     removes: "keeps a commit in doubt when a member fails its repeat",
-    test: "packages/sql/test/internal/remote/remoteBackend.transactions.system.test.ts"
+    test: "packages/sql/test/internal/client/remote/remoteBackend.transactions.system.test.ts"
   },
   {
     name: "reservation-is-not-renewed",
@@ -311,7 +311,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "activity.inFlight > 0 || activity.wasUsed",
     replace: "false",
     removes: "renews the reservation of an active transaction",
-    test: "packages/sql/test/internal/transactions/reservationQueue.search.test.ts"
+    test: "packages/sql/test/internal/member/transactions/reservationQueue.search.test.ts"
   },
   {
     name: "inline-query-outlives-a-large-write",
@@ -319,7 +319,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "writer.onChangedCosts = () => inline.invalidate()",
     replace: "",
     removes: "stops inline queries after a schema change or a large write",
-    test: "packages/sql/test/internal/inline/inlineReads.system.test.ts"
+    test: "packages/sql/test/internal/member/inline/inlineReads.system.test.ts"
   },
   {
     name: "database-is-served-by-default",
@@ -327,7 +327,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "const { allows, maxStatementTimeout: max } = options",
     replace: "const { allows = () => true, maxStatementTimeout: max } = options",
     removes: "serves the database to remote clients only if the member opts in",
-    test: "packages/sql/test/internal/remote/clientConnection.search.test.ts"
+    test: "packages/sql/test/internal/member/remote/clientConnection.search.test.ts"
   },
   {
     name: "change-feed-accepts-foreign-cursor",
@@ -335,7 +335,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "cursor !== `${seen} ${this.#id}` || ",
     replace: "",
     removes: "reruns a remote client's reactive queries after a failover",
-    test: "packages/sql/test/internal/remote/changeFeed.test.ts"
+    test: "packages/sql/test/internal/member/remote/changeFeed.test.ts"
   },
   {
     name: "client-connection-ignores-allows",
@@ -343,6 +343,6 @@ export const sql: ReadonlyArray<Row> = [
     find: "rejectionOf(allowed, head, items, \"the member\")",
     replace: "rejectionOf(allowed, head, [], \"the member\")",
     removes: "authorizes each statement of `layerClient`",
-    test: "packages/sql/test/internal/remote/clientConnection.search.test.ts"
+    test: "packages/sql/test/internal/member/remote/clientConnection.search.test.ts"
   }
 ]

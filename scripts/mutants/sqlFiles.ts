@@ -8,7 +8,7 @@ export const sqlFiles: ReadonlyArray<Row> = [
     find: "if (walBytes !== 0 && !hasFrames(file)) return {",
     replace: "if (isWal) return {",
     removes: "imports the transactions in a source's WAL",
-    test: "packages/sql/test/internal/transfer/tasks.test.ts"
+    test: "packages/sql/test/internal/sqlite/transfer/tasks.test.ts"
   },
   {
     name: "export-keeps-members-index-entries",

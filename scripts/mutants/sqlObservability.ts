@@ -8,7 +8,7 @@ export const sqlObservability: ReadonlyArray<Row> = [
     find: "const afterLiteral = endOfLiteral(text, start)",
     replace: "const afterLiteral = endOfLiteral(\"\", start)",
     removes: "replaces the literals of a slow statement",
-    test: "packages/sql/test/internal/observability/redaction.test.ts"
+    test: "packages/sql/test/internal/statements/parsing/redaction.test.ts"
   },
   {
     name: "slow-log-shows-invalid-sql",
@@ -16,7 +16,7 @@ export const sqlObservability: ReadonlyArray<Row> = [
     find: "isAccepted && kind !== \"commit\"",
     replace: "isAccepted || kind !== \"commit\"",
     removes: "only outlines a slow statement that SQLite has not accepted",
-    test: "packages/sql/test/internal/observability/monitor.test.ts"
+    test: "packages/sql/test/internal/member/observability/monitor.test.ts"
   },
   {
     name: "slow-log-floods",
@@ -24,6 +24,6 @@ export const sqlObservability: ReadonlyArray<Row> = [
     find: "this.#lines++",
     replace: "",
     removes: "limits the rate of the slow-statement log",
-    test: "packages/sql/test/internal/observability/monitor.test.ts"
+    test: "packages/sql/test/internal/member/observability/monitor.test.ts"
   }
 ]

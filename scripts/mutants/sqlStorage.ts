@@ -8,7 +8,7 @@ export const sqlStorage: ReadonlyArray<Row> = [
     find: "if (finding === undefined) return",
     replace: "if (finding !== null) return",
     removes: "fails a snapshot whose database is corrupt",
-    test: "packages/sql/test/internal/files/fileGuard.corruption.system.test.ts"
+    test: "packages/sql/test/internal/sqlite/files/fileGuard.corruption.system.test.ts"
   },
   {
     name: "vacuum-copies-a-corrupt-file",
@@ -16,7 +16,7 @@ export const sqlStorage: ReadonlyArray<Row> = [
     find: "      assertPagesIntact(database)\n",
     replace: "",
     removes: "checks a file's pages before VACUUM replaces it",
-    test: "packages/sql/test/internal/files/fileGuard.corruption.system.test.ts"
+    test: "packages/sql/test/internal/sqlite/files/fileGuard.corruption.system.test.ts"
   },
   {
     name: "replaced-file-serves-reads",
@@ -24,7 +24,7 @@ export const sqlStorage: ReadonlyArray<Row> = [
     find: "Effect.as(this.#verify, exit)",
     replace: "Effect.succeed(exit)",
     removes: "withholds a result that was read from a replaced file",
-    test: "packages/sql/test/internal/files/fileGuard.corruption.system.test.ts"
+    test: "packages/sql/test/internal/sqlite/files/fileGuard.corruption.system.test.ts"
   },
   {
     name: "snapshot-carries-deleted-rows",
@@ -32,7 +32,7 @@ export const sqlStorage: ReadonlyArray<Row> = [
     find: "this.#scrubber?.scrub(first + at,",
     replace: "void (first + at,",
     removes: "zeroes the unused bytes of a snapshot's pages",
-    test: "packages/sql/test/internal/files/snapshotReader.test.ts"
+    test: "packages/sql/test/internal/sqlite/files/snapshotReader.test.ts"
   },
   {
     name: "overlapping-views-grow-the-wal",

@@ -51,7 +51,12 @@ export const settingTables = (): Tables => {
   const config = [...engine, ...read("raft/src/RaftConfig")]
   const node = [...read("node/src/internal/settings"), ...read("node/src/RaftNode", "StartOptions")]
   const clients = "raft/src/internal/hosting/clientLayers"
-  const sqlInternals = ["client/sqlClient", "transactions/reservations", "observability/monitor", "replica/retention"]
+  const sqlInternals = [
+    "client/connection/sqlClient",
+    "member/transactions/reservations",
+    "member/observability/monitor",
+    "member/replica/retention"
+  ]
   const tables: Readonly<Record<string, ReadonlyArray<Row>>> = {
     ...Arr.groupBy(config, sectionOf),
     node: [...node, ...read("raft/src/Raft").filter(([name]) => !node.some(([own]) => own === name))],
@@ -67,7 +72,7 @@ export const settingTables = (): Tables => {
     routes: [
       ...read("transport/src/ClientRoute", "Options", "ClientRoute: "),
       ...read("transport/src/WatchRoute", "Options", "WatchRoute: "),
-      ...read("sql/src/internal/remote/route", "Options", "Sql.route: ")
+      ...read("sql/src/internal/member/remote/route", "Options", "Sql.route: ")
     ],
     locks: read("raft/src/Locks"),
     stores: read("stores/src/internal/options"),

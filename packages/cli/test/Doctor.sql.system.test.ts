@@ -5,7 +5,7 @@ import { Effect, Stream } from "effect"
 import { Membership } from "effect-raft/engine"
 import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { crc32 } from "node:zlib"
-import { corruptLeaf, createDocs, leafIn } from "../../sql/test/internal/files/corruption.ts"
+import { corruptLeaf, createDocs, leafIn } from "../../sql/test/internal/sqlite/files/corruption.ts"
 import { corrupt } from "./Directory.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 

@@ -16,9 +16,9 @@ import { BaseSQLiteDatabase, SQLiteAsyncDialect, type SQLiteTransaction } from "
 import type { DrizzleConfig } from "drizzle-orm/utils"
 import * as Effect from "effect/Effect"
 import type { Migrator, SqlClient, SqlError } from "effect/sql"
-import { runInTransaction, services } from "./internal/client/promiseServices.ts"
-import { migrateJournal } from "./internal/drizzle/migrator.ts"
-import { type RunResult, Session, transactions } from "./internal/drizzle/session.ts"
+import { runInTransaction, services } from "./internal/client/connection/promiseServices.ts"
+import { migrateJournal } from "./internal/client/drizzle/migrator.ts"
+import { type RunResult, Session, transactions } from "./internal/client/drizzle/session.ts"
 
 export type { RunResult }
 

@@ -7,12 +7,12 @@ import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { SqlClient } from "effect/sql"
 import { type Dialect, Kysely, type KyselyConfig, type Transaction, type TransactionBuilder } from "kysely"
-import { runInTransaction, type Services, services } from "./internal/client/promiseServices.ts"
-import * as Client from "./internal/client/sqlClient.ts"
-import * as Dialects from "./internal/kysely/dialect.ts"
-import * as Driver from "./internal/kysely/driver.ts"
-import { withLazyInsertIds } from "./internal/kysely/lazyInsertId.ts"
-import * as OutsideWrites from "./internal/transactions/outsideWrites.ts"
+import { runInTransaction, type Services, services } from "./internal/client/connection/promiseServices.ts"
+import * as Client from "./internal/client/connection/sqlClient.ts"
+import * as Dialects from "./internal/client/kysely/dialect.ts"
+import * as Driver from "./internal/client/kysely/driver.ts"
+import { withLazyInsertIds } from "./internal/client/kysely/lazyInsertId.ts"
+import * as OutsideWrites from "./internal/client/transactions/outsideWrites.ts"
 
 /**
  * Options for `make`, including Kysely's `plugins` and `log`.

@@ -7,15 +7,15 @@
 import * as LogReplay from "effect-raft/shared/LogReplay"
 import * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
-import { exportFile } from "./internal/transfer/exportFile.ts"
-import * as Import from "./internal/transfer/importFile.ts"
-import { remainingCheck } from "./internal/transfer/remainingCheck.ts"
-import { extract } from "./internal/transfer/snapshotDatabase.ts"
-import { SqlFileError } from "./internal/transfer/sqlFileError.ts"
-import * as Workspace from "./internal/transfer/workspace.ts"
+import { remainingCheck } from "./internal/sqlite/transfer/remainingCheck.ts"
+import { exportFile } from "./internal/tools/transfer/exportFile.ts"
+import * as Import from "./internal/tools/transfer/importFile.ts"
+import { extract } from "./internal/tools/transfer/snapshotDatabase.ts"
+import { SqlFileError } from "./internal/tools/transfer/sqlFileError.ts"
+import * as Workspace from "./internal/tools/transfer/workspace.ts"
 
-export { SqlFileError } from "./internal/transfer/sqlFileError.ts"
-export type { Progress } from "./internal/transfer/workspace.ts"
+export { SqlFileError } from "./internal/tools/transfer/sqlFileError.ts"
+export type { Progress } from "./internal/tools/transfer/workspace.ts"
 
 /**
  * The file that an operation creates.

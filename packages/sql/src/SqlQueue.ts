@@ -19,7 +19,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import type { SqlClient, SqlError } from "effect/sql"
-import * as QueueStore from "./internal/queue/queueStore.ts"
+import * as QueueStore from "./internal/client/queue/queueStore.ts"
 
 /**
  * Options for `layer` and `layerStore`. They have the names of the options of `PersistedQueue.layerStoreSql`.

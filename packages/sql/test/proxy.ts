@@ -1,7 +1,7 @@
 /** A reverse proxy on a loopback port, whose behaviour a test scripts. */
 import { Effect } from "effect"
 import { createServer } from "node:http"
-import { requestCodec, type RequestHead } from "../src/internal/remote/messages.ts"
+import { requestCodec, type RequestHead } from "../src/internal/statements/protocol/messages.ts"
 import { urlOf } from "./route.ts"
 
 /** Sends a request body to a route, and returns the response body. */

@@ -1,5 +1,5 @@
 /** Random statement generators for a small schema. Many of the statements fail by design. */
-import type { Value } from "../src/internal/protocol/statement.ts"
+import type { Value } from "../src/internal/statements/protocol/statement.ts"
 
 /** A seeded generator of integers below a limit. */
 export const seededRandom = (seed: number) => {

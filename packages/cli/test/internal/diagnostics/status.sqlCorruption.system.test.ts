@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { type Notes, Transport } from "effect-raft/Transport"
 import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { corruptLeaf, createDocs } from "../../../../sql/test/internal/files/corruption.ts"
+import { corruptLeaf, createDocs } from "../../../../sql/test/internal/sqlite/files/corruption.ts"
 import * as SqlNodes from "../../SqlNodes.ts"
 
 const makeCluster = Effect.fnUntraced(function*(third: { readonly isWitness?: true } = {}) {

@@ -13,8 +13,8 @@
 import type { Command } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import { type Applied, type Batch, batchOf, type Result } from "../database/database.ts"
-import { timeoutIn } from "./statementTimeout.ts"
+import { type Applied, type Batch, batchOf, type Result } from "../sqlite/database/database.ts"
+import { timeoutIn } from "../statements/statementTimeout.ts"
 import { effectOf, type Resume } from "./workerClient.ts"
 
 /** Backpressure limits: the node waits when more bytes or Raft batches than this are not applied yet. */
@@ -74,7 +74,7 @@ export class ApplyPipeline {
   #last: Group | undefined
   /** The error that stopped the database, such as a full disk. */
   failure: string | undefined
-  /** Whether the command may change the schema or a subscribed table. See `replica/observedTables.ts`. */
+  /** Whether the command may change the schema or a subscribed table. See `member/replica/observedTables.ts`. */
   isObserved: (command: Command) => boolean = () => false
 
   constructor(apply: Apply, timeout = Number.POSITIVE_INFINITY) {

@@ -9,7 +9,7 @@
  */
 import { Buffer } from "node:buffer"
 import { deserialize, Deserializer, serialize, Serializer } from "node:v8"
-import { Attachment } from "../protocol/attachment.ts"
+import { Attachment } from "../statements/protocol/attachment.ts"
 
 /**
  * The file descriptors of a worker process: two for its main thread, and two for its watchdog. Each pipe has one

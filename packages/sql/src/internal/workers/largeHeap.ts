@@ -7,7 +7,7 @@
  */
 import { totalmem } from "node:os"
 import { getHeapStatistics } from "node:v8"
-import { defaultLimit } from "../database/replyBudget.ts"
+import { defaultLimit } from "../sqlite/database/replyBudget.ts"
 
 export interface LargeHeap {
   /** The ID of the `apply` call, after which the process exits. If undefined, the process keeps running. */

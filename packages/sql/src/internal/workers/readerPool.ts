@@ -3,17 +3,17 @@
  *
  * Cancelling a query kills its process, and a view (an open read transaction) cannot move to another process. Views
  * therefore use separate readers, and share a reader only when there are more views than readers. One further reader
- * decides which queries may run inline: see `inline/admission.ts`.
+ * decides which queries may run inline: see `sqlite/inline/admission.ts`.
  */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
-import type { View } from "../client/backend.ts"
-import { rejectedChunk } from "../database/connection/rowChunks.ts"
-import { failed, type Verdict } from "../inline/admission.ts"
-import type { Outcome, Rejection, Request } from "../protocol/statement.ts"
-import { catchStopped, timeoutIn } from "./statementTimeout.ts"
+import { rejectedChunk } from "../sqlite/database/connection/rowChunks.ts"
+import { failed, type Verdict } from "../sqlite/inline/admission.ts"
+import type { View } from "../statements/backend.ts"
+import type { Outcome, Rejection, Request } from "../statements/protocol/statement.ts"
+import { catchStopped, timeoutIn } from "../statements/statementTimeout.ts"
 import type { CallResponse } from "./worker.ts"
 import { defaultGrace, effectOf, WorkerClient } from "./workerClient.ts"
 import type { Events, WorkerProcess } from "./workerProcess.ts"

@@ -1,5 +1,5 @@
 /**
- * Streams, hashes and checks a file database in a dedicated process. See `files/snapshotReader.ts`.
+ * Streams, hashes and checks a file database in a dedicated process. See `sqlite/files/snapshotReader.ts`.
  *
  * Usually the writer freezes the main file (it checkpoints, then blocks further checkpoints), and commands continue
  * while the process starts. If an older reader prevents the checkpoint, or the last snapshot failed, commands wait
@@ -11,8 +11,8 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { Database, Described } from "../database/database.ts"
-import type { SnapshotReader } from "../files/snapshotReader.ts"
+import type { Database, Described } from "../sqlite/database/database.ts"
+import type { SnapshotReader } from "../sqlite/files/snapshotReader.ts"
 import type { Call } from "./calls.ts"
 import type { CallResponse } from "./worker.ts"
 import { effectOf, WorkerClient } from "./workerClient.ts"

@@ -5,15 +5,15 @@
  * instead. A member that finishes the entry first ignores the command. If members then differ, the divergence check
  * finds the minority.
  *
- * An entry that the writer has suspended (`determinism/corruptEntry.ts`) is stuck too. If other members apply that
- * entry, the corruption is local, and the node rebuilds its file without an operator.
+ * An entry that the writer has suspended (`sqlite/determinism/corruptEntry.ts`) is stuck too. If other members apply
+ * that entry, the corruption is local, and the node rebuilds its file without an operator.
  */
 import type { SlowEntry, StuckEntries } from "effect-raft/StateMachine"
-import type { Batch } from "../database/database.ts"
-import { maintenanceOf } from "../parsing/maintenance.ts"
-import { encodeV4, mayBeSkip, tryDecode } from "../protocol/commandCodec.ts"
-import { unpack } from "../protocol/packedCommands.ts"
-import type { LogCommand } from "../protocol/statement.ts"
+import type { Batch } from "../sqlite/database/database.ts"
+import { maintenanceOf } from "../statements/parsing/maintenance.ts"
+import { encodeV4, mayBeSkip, tryDecode } from "../statements/protocol/commandCodec.ts"
+import { unpack } from "../statements/protocol/packedCommands.ts"
+import type { LogCommand } from "../statements/protocol/statement.ts"
 
 /** An entry counts as stuck after `statementTimeout`, the limit of its trial, clamped to this range of milliseconds. */
 const [minStuckMillis, maxStuckMillis] = [1000, 600_000] as const

@@ -6,7 +6,7 @@
  * original order. After a crash they are marked `isSuspect`, so that a second crash shows which statement must fail.
  */
 import * as Effect from "effect/Effect"
-import { crashed, StatementStopped, timedOut } from "./statementTimeout.ts"
+import { crashed, StatementStopped, timedOut } from "../statements/statementTimeout.ts"
 import type { Progress } from "./watchdog.ts"
 import type { CallRequest, CallResponse, Started } from "./worker.ts"
 import type { Events, WorkerProcess } from "./workerProcess.ts"

@@ -9,11 +9,11 @@ import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import * as FiberSet from "effect/FiberSet"
 import type { Scope } from "effect/Scope"
-import type { Applied, Batch, Database } from "../database/database.ts"
+import type { Applied, Batch, Database } from "../sqlite/database/database.ts"
+import { isOverdue, ReplayAllowance, timeoutIn } from "../statements/statementTimeout.ts"
 import { ApplyPipeline } from "./applyPipeline.ts"
 import type { Call, NameIn } from "./calls.ts"
 import { type LargeHeap, largeHeapFor } from "./largeHeap.ts"
-import { isOverdue, ReplayAllowance, timeoutIn } from "./statementTimeout.ts"
 import { awaitsRestore, StuckApply } from "./stuckApply.ts"
 import type { CallResponse } from "./worker.ts"
 import { effectOf, type Resume, WorkerClient } from "./workerClient.ts"
@@ -53,7 +53,7 @@ export class Writer {
   readonly #disproven = new Set<string>()
   /** Called after each batch that may have made queries more expensive, before its callers resume. */
   onChangedCosts: (() => void) | undefined
-  /** Why statements are rejected until the database is rebuilt. See `replica/fileHealth.ts`. */
+  /** Why statements are rejected until the database is rebuilt. See `member/replica/fileHealth.ts`. */
   damage: string | undefined
   /** The disk ID of the node's log, or 0 until it is known. A damaged file cannot be trusted to supply it. */
   diskId = 0

@@ -1,6 +1,6 @@
 /** Messages and attachments on a pipe, which may split them anywhere. */
 import { assert, it } from "@effect/vitest"
-import { Attachment } from "../../../src/internal/protocol/attachment.ts"
+import { Attachment } from "../../../src/internal/statements/protocol/attachment.ts"
 import * as Frames from "../../../src/internal/workers/frames.ts"
 
 it("an attachment arrives with its message, for every size of the pipe's chunks", () => {

@@ -1,8 +1,8 @@
 /** When a slow entry counts as stuck. */
 import { assert, it } from "@effect/vitest"
 import { vi } from "vitest"
-import { batchOf } from "../../../src/internal/database/database.ts"
-import * as Codec from "../../../src/internal/protocol/commandCodec.ts"
+import { batchOf } from "../../../src/internal/sqlite/database/database.ts"
+import * as Codec from "../../../src/internal/statements/protocol/commandCodec.ts"
 import { StuckApply } from "../../../src/internal/workers/stuckApply.ts"
 import { command, request } from "../../OneDatabase.ts"
 

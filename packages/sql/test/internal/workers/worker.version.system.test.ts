@@ -10,7 +10,7 @@ const node = `
   const { DatabaseSync } = await import("node:sqlite")
   DatabaseSync.prototype.prepare = () => ({ get: () => ({ version: "3.0.0" }) })
   const { flip, runPromise, scoped } = await import("effect/Effect")
-  const { start } = await import("../../../src/internal/transfer/taskProcess.ts")
+  const { start } = await import("../../../src/internal/tools/transfer/taskProcess.ts")
   console.log((await runPromise(scoped(flip(start({ file: process.argv[1], writes: true }))))).message)`
 
 it.live("a worker with another SQLite than its node opens no file, and says to restart", () =>

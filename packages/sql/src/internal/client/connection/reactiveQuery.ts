@@ -1,0 +1,53 @@
+/** `sql.reactive`: matches table names in any letter case, and waits out an outage instead of failing. */
+import * as Effect from "effect/Effect"
+import type { Reactivity } from "effect/reactivity"
+import type { SqlClient } from "effect/sql"
+import { foldCase } from "../../statements/parsing/scanner.ts"
+import { OnOutage } from "./errors.ts"
+
+type Keys = Parameters<Reactivity.Reactivity["query"]>[0]
+
+/** The initial and maximum delay before a query is retried, in milliseconds. */
+const backoff = { first: 50, max: 2000 }
+
+/** Adds the case-folded spelling of each name. The original remains for keys that the application invalidates. */
+const withFoldedCase = (names: ReadonlyArray<unknown>): ReadonlyArray<unknown> =>
+  names.flatMap((name) => typeof name === "string" ? [name, foldCase(name)] : [name])
+
+const isList = (keys: Keys): keys is ReadonlyArray<unknown> => Array.isArray(keys)
+
+export const withKey = (keys: Keys, key: string): Keys => isList(keys) ? [...keys, key] : { ...keys, [key]: [] }
+
+const keysOf = (keys: Keys): Keys =>
+  isList(keys)
+    ? withFoldedCase(keys)
+    : { ...Object.fromEntries(Object.keys(keys).map((name) => [foldCase(name), []])), ...keys }
+
+/**
+ * Retries an effect that failed during an outage, even if it has mapped the `SqlError` to its own error or a defect.
+ */
+const retryOutages = <A, E, R>(effect: Effect.Effect<A, E, R>, delay: number): Effect.Effect<A, E, R> =>
+  Effect.suspend(() => {
+    let hadOutage = false
+    return Effect.catchCause(
+      Effect.provideService(effect, OnOutage, () => void (hadOutage = true)),
+      (cause) =>
+        hadOutage
+          ? Effect.delay(retryOutages(effect, Math.min(backoff.max, 2 * delay)), delay)
+          : Effect.failCause(cause)
+    )
+  })
+
+/** Holds each client's `reactive` function, which the copies of a client share. */
+const unnotified = new WeakSet<object>()
+
+export const markUnnotified = (sql: SqlClient.SqlClient): SqlClient.SqlClient => {
+  unnotified.add(sql.reactive)
+  return sql
+}
+
+/** Whether the client's reactive queries rerun after the writes of other processes. */
+export const isNotified = (sql: SqlClient.SqlClient): boolean => sql.driver === "raft" && !unnotified.has(sql.reactive)
+
+export const make = (reactivity: Reactivity.Reactivity): Reactivity.Reactivity["query"] => (keys, effect) =>
+  reactivity.query(keysOf(keys), retryOutages(effect, backoff.first))

@@ -1,0 +1,100 @@
+/**
+ * Lets an application repeat a definition that an earlier release accepted and this one rejects, as in a startup
+ * schema.
+ *
+ * The member replaces the definition with a probe, which has the same name and an invalid body. SQLite checks the name
+ * first. If the object exists, the probe does what the definition would: nothing for `CREATE … IF NOT EXISTS`, and a
+ * "duplicate column name" error for `ADD COLUMN`. Otherwise its error quotes the reason for the rejection. A probe is
+ * ordinary SQL, so members of every release agree on its outcome.
+ */
+import * as Effect from "effect/Effect"
+import { callsLocale, localeDenial } from "../../sqlite/determinism/searchLocale.ts"
+import { contentDenial, createsContentTable } from "../../sqlite/legacy/format4/contentOption.ts"
+import { schemaDenial } from "../../sqlite/semantics/unsupportedSchema.ts"
+import { type Backend, optimisticRead, Transaction } from "../../statements/backend.ts"
+import { textOf, tokensOf } from "../../statements/parsing/scanner.ts"
+import { kindOf } from "../../statements/parsing/statementKind.ts"
+import { denied } from "../../statements/protocol/rejections.ts"
+import type { Outcome, Rejection, Reply, Step } from "../../statements/protocol/statement.ts"
+import type { Members } from "../versions/memberSupport.ts"
+import * as CommandChecks from "./commandChecks.ts"
+
+/** Returns a function that builds the statement's probe around an unknown name, if the statement has a probe. */
+const templateOf = (sql: string): ((unknown: string) => string) | undefined => {
+  const tokens = tokensOf(sql)
+  const words = tokens.map(({ word }) => word)
+  /** The SQL from token `start` to the end of the possibly qualified name at token `name`. */
+  const through = (name: number, start = 0) =>
+    textOf(sql, tokens.slice(start, name + (words[name + 1] === "." ? 3 : 1)))
+  const [add, exists, on] = [words.indexOf("add"), words.indexOf("exists"), words.indexOf("on")]
+  if (words[0] === "alter" && add > 0 && !/^(?:constraint|check)$/.test(words[add + 1] ?? "")) {
+    return (unknown) => `${through(add + (words[add + 1] === "column" ? 2 : 1))} COLLATE ${unknown}`
+  }
+  const object = /^create (?:unique |virtual )?(\w+) if not exists /.exec(words.slice(0, 7).join(" "))?.[1]
+  if (object === "table" || object === "view") {
+    return (unknown) => `CREATE TABLE IF NOT EXISTS ${through(exists + 1, exists + 1)} (${unknown}, ${unknown})`
+  }
+  if (object === "index") return (unknown) => `${through(on + 1)} (${unknown})`
+  return object === "trigger" ? (unknown) => `${through(on + 1)} BEGIN SELECT 1 FROM ${unknown}.t; END` : undefined
+}
+
+const rejectionOf = (step: Step): Rejection | undefined => {
+  const rejection = CommandChecks.statementRejectionOf(step) ?? CommandChecks.definitionRejectionOf(step)
+  if (rejection !== undefined) return rejection
+  if (callsLocale(step.sql) && tokensOf(step.sql)[1]?.word === "view") return denied(localeDenial)
+  const message = schemaDenial(step.sql)
+  return message === undefined ? undefined : { errcode: 1, message }
+}
+
+const replace = (step: Step, reject: typeof rejectionOf): Step => {
+  const template = kindOf(step.sql) === "schema" ? templateOf(step.sql) : undefined
+  const rejection = template && reject(step)
+  if (template === undefined || rejection === undefined) return step
+  const reason = `rejected definition (${rejection.errcode}): ${rejection.message}`
+  return { ...step, sql: template(`\`${reason.replaceAll("`", "``")}\``), params: [], original: step }
+}
+
+/** Replaces a rejected definition with its probe. Depends only on the SQL, so every member replaces it alike. */
+export const orProbe = (step: Step): Step => replace(step, rejectionOf)
+
+const orContentProbe = (step: Step): Step =>
+  createsContentTable(step.sql) ? replace(step, () => ({ errcode: 1, message: contentDenial })) : orProbe(step)
+
+const needsFinalization: Rejection = {
+  errcode: 1,
+  message: "an FTS5 table with the content option needs feature level 2: upgrade all members, and finalize the upgrade"
+}
+
+/** Converts the error of a probe to the rejection of its definition. */
+export const explainProbe = <A extends Outcome | Reply>(result: A): A | { readonly rejection: Rejection } => {
+  if (!("rejection" in result)) return result
+  const [, errcode, message] = / rejected definition \((-?\d+)\): (.*)/.exec(result.rejection.message) ?? []
+  if ((message ?? result.rejection.message) === contentDenial) {
+    return { rejection: { ...result.rejection, ...needsFinalization } }
+  }
+  return message === undefined ? result : { rejection: { ...result.rejection, errcode: Number(errcode), message } }
+}
+
+/** Adds probes to a member's backend. The steps of a `Transaction` are replaced as they are added to it. */
+export const withProbes = (backend: Backend, { status }: Pick<Members, "status">): Backend => {
+  /** The replacement for these steps. The `content` option of FTS5 is rejected only below feature level 2. */
+  const replacementFor = (steps: ReadonlyArray<Step>) =>
+    steps.some(({ sql }) => createsContentTable(sql))
+      ? Effect.map(
+        Effect.andThen(backend.catchUp(optimisticRead), status),
+        ({ featureLevel = 0 }) => featureLevel < 2 ? orContentProbe : orProbe
+      )
+      : Effect.succeed(orProbe)
+  return {
+    ...backend,
+    execute: (transaction, request) =>
+      Effect.flatMap(replacementFor([request]), (probe) => backend.execute(transaction, probe(request)))
+        .pipe(Effect.map(explainProbe)),
+    commit: (command) =>
+      Effect.flatMap(replacementFor(command.steps), (probe) => {
+        if (!(command instanceof Transaction)) return backend.commit({ ...command, steps: command.steps.map(probe) })
+        if (probe !== orProbe) command.steps.forEach((step, at) => command.steps[at] = probe(step))
+        return backend.commit(command)
+      }).pipe(Effect.map(explainProbe))
+  }
+}

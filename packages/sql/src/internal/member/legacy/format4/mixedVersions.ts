@@ -1,0 +1,69 @@
+/**
+ * Different SQLite versions below format version 5, where the log records no version. A flag in each write makes all
+ * members hash the written rows, and the divergence check compares them.
+ */
+import type { Raft } from "effect-raft/Raft"
+import * as Effect from "effect/Effect"
+import type { Database } from "../../../sqlite/database/database.ts"
+import { bytesAt } from "../../../sqlite/files/bytesAt.ts"
+import { storesQuery } from "../../../sqlite/hashes/writtenRows.ts"
+import { version } from "../../../sqlite/versions/runtime.ts"
+import { kindOf } from "../../../statements/parsing/statementKind.ts"
+import type { Command } from "../../../statements/protocol/statement.ts"
+import type { Call } from "../../../workers/calls.ts"
+import { versionsOf } from "../../versions/sqliteVersions.ts"
+import { hideTemporarySchema } from "./temporarySchema.ts"
+
+type Node = Pick<Raft["Service"], "peers" | "status">
+
+/** The interval at which the leader checks whether a comparison of all rows is due, in milliseconds. */
+const pollInterval = 1000
+
+/** That interval at format version 5, where only a write from before the upgrade can still need a comparison. */
+const upgradedInterval = 60_000
+
+/** Sets the flag if the command can store a computed value. For `base`, see `writtenRows.ts`. */
+export const checked = ({ id, ignoresForeignKeys, steps }: Command): Command => {
+  const isChecked = steps.some(({ sql }) => kindOf(sql) === "change" || storesQuery(sql))
+  return { base: 0, id, ignoresForeignKeys, steps: hideTemporarySchema(steps), isChecked }
+}
+
+/** Waits for a quorum of equal hashes, unless too few voters have a database to outvote this member. */
+export const awaitQuorum = ({ status }: Node, awaitAgreement: Effect.Effect<boolean>): Effect.Effect<boolean> =>
+  Effect.flatMap(status, ({ id, members }) => {
+    const voters = members.filter(({ role }) => role !== "learner")
+    const others = voters.filter((each) => each.id !== id && each.isWitness !== true)
+    return 2 * others.length > voters.length ? awaitAgreement : Effect.succeed(true)
+  })
+
+/** On the leader, compares all rows once the versions are equal after checked writes. */
+export const verifyWhenEqual = <E>(
+  raft: Node,
+  call: Call<Database>,
+  scan: Effect.Effect<void, E>,
+  isUpgraded: () => boolean
+): Effect.Effect<never> =>
+  Effect.gen(function*() {
+    yield* Effect.sleep(isUpgraded() ? upgradedInterval : pollInterval)
+    const { id, leader } = yield* raft.status
+    if (leader !== id || !(yield* versionsOf(raft)).every((each) => each === version)) return
+    if (yield* call("isUnverified")) yield* scan
+  }).pipe(Effect.ignoreCause, Effect.forever)
+
+/**
+ * Whether the header of a database names another SQLite version as its last writer. Call it before the process opens
+ * the database, because closing a descriptor releases the process's locks on the file.
+ */
+export const isFromOtherVersion = (file: string): Effect.Effect<boolean> =>
+  Effect.try(() => {
+    const own = version.split(".").reduce((number, part) => 1000 * number + Number(part), 0)
+    const field = bytesAt(file, 96, 4)
+    return field.length === 4 && field.readUInt32BE() !== own
+  }).pipe(Effect.orElseSucceed(() => false))
+
+/** Takes a snapshot once the node has caught up, so that a rebuild replays no entry of the previous version. */
+export const snapshotAfterChange = (raft: Pick<Raft["Service"], "read" | "snapshot">): Effect.Effect<unknown> =>
+  Effect.andThen(raft.read(undefined, {}), raft.snapshot).pipe(
+    Effect.tapError(() => Effect.sleep(pollInterval)),
+    Effect.eventually
+  )

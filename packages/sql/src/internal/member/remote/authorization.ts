@@ -1,0 +1,59 @@
+/** Authorization of the statements of remote clients. */
+import { scan } from "../../statements/parsing/scanner.ts"
+import { kindOf, type StatementKind } from "../../statements/parsing/statementKind.ts"
+import type { RequestHead } from "../../statements/protocol/messages.ts"
+import { denied } from "../../statements/protocol/rejections.ts"
+import type { Rejection, Step } from "../../statements/protocol/statement.ts"
+
+/** A statement that a remote client requests to run, as passed to an `Allowed` predicate. */
+export interface Use {
+  /** `read` changes nothing, `change` changes rows, and `schema` is everything else. */
+  readonly kind: Exclude<StatementKind, "savepoint">
+  /** The SQL of the statement, without its parameter values. */
+  readonly sql: string
+}
+
+/** An authorization policy: the permitted statement kinds, or a predicate that is called for each statement. */
+export type Allowed = ReadonlyArray<Use["kind"]> | ((use: Use) => boolean)
+
+/** The statement that represents `Sql.withoutForeignKeys` in the policy check. */
+const withoutKeys = { sql: "PRAGMA foreign_keys = OFF" }
+
+/**
+ * Whether a client may hold back other writers. A predicate checks only statements, so it cannot forbid reservations.
+ */
+export const mayReserve = (allowed: Allowed | undefined): boolean =>
+  allowed === undefined || typeof allowed === "function" || allowed.some((kind) => kind !== "read")
+
+/** Whether a client may receive the names of changed tables. A predicate policy always allows this. */
+export const mayWatch = (allowed: Allowed): boolean => typeof allowed === "function" || allowed.includes("read")
+
+/** The keywords that start a valid statement of the kind `schema`. */
+const schemaKeyword = /^(?:alter|analyze|attach|begin|commit|create|detach|drop|end|pragma|reindex|vacuum)$/
+
+/** Returns a hint if the first keyword is unknown. A typo makes the policy treat any statement as `schema`. */
+const hintFor = (sql: string): string => {
+  if (kindOf(sql) !== "schema") return ""
+  for (const { word } of scan(sql)) {
+    if (word !== ";") return schemaKeyword.test(word) ? "" : " (its first keyword is unknown; check it for a typo)"
+  }
+  return ""
+}
+
+/** Returns the rejection for the first forbidden statement, or undefined if all are allowed. */
+export const rejectionOf = (
+  allowed: Allowed,
+  head: RequestHead,
+  steps: ReadonlyArray<Pick<Step, "sql">>,
+  judge = "the route"
+): Rejection | undefined => {
+  const ignoresKeys = "ignoresForeignKeys" in head && head.ignoresForeignKeys
+  const isAllowed = ({ sql }: Pick<Step, "sql">): boolean => {
+    const kind = kindOf(sql)
+    if (kind === "savepoint") return true
+    // Compare with `true`, so that a promise from an untyped predicate does not allow the statement.
+    return typeof allowed === "function" ? allowed({ kind, sql }) === true : allowed.includes(kind)
+  }
+  const rejected = [...ignoresKeys ? [withoutKeys] : [], ...steps].find((step) => !isAllowed(step))
+  return rejected && denied(`${judge} does not allow: ${rejected.sql.trim().slice(0, 300)}${hintFor(rejected.sql)}`)
+}

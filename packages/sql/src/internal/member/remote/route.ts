@@ -1,0 +1,103 @@
+/** The HTTP route that serves the database to remote clients. */
+import * as ByteSize from "effect/ByteSize"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as HttpIncomingMessage from "effect/http/HttpIncomingMessage"
+import * as HttpRouter from "effect/http/HttpRouter"
+import * as HttpServerRequest from "effect/http/HttpServerRequest"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
+import * as Layer from "effect/Layer"
+import { SqlClient } from "effect/sql"
+import {
+  encodeReply,
+  keepaliveHeader,
+  maxRequestBytes,
+  requestCodec,
+  requestTooLarge,
+  responseCodec,
+  timeoutHeader
+} from "../../statements/protocol/messages.ts"
+import { type Limit, StatementTimeout, TimeoutLimit, toMillis } from "../../statements/statementTimeout.ts"
+import { type Allowed, mayReserve, rejectionOf } from "./authorization.ts"
+import type { Member } from "./deduplication.ts"
+import { withKeepalives } from "./keepalive.ts"
+import * as Server from "./server.ts"
+import * as Uploads from "./uploads.ts"
+
+export interface Options {
+  /**
+   * The authorization policy: a list of statement kinds such as `["read"]`, or a predicate that is called for each
+   * statement. If the policy is an effect, it is evaluated per request, so it can identify the caller. Default: any SQL
+   * is allowed.
+   */
+  readonly allows?: Allowed | Effect.Effect<Allowed, never, HttpServerRequest.HttpServerRequest> | undefined
+  /**
+   * The maximum timeout of a client's statements, whatever its `StatementTimeout` is. Default: the member's
+   * `statementTimeout` if `allows` is set, and otherwise no limit.
+   */
+  readonly maxStatementTimeout?: Duration.Input | undefined
+}
+
+const limitOf = ({ allows, maxStatementTimeout }: Options): Limit => {
+  if (maxStatementTimeout !== undefined) return toMillis(maxStatementTimeout, "maxStatementTimeout")
+  return allows === undefined ? Infinity : "statementTimeout"
+}
+
+/** The member behind each `SqlClient` of `Sql.layer`. */
+export const members = new WeakMap<object, Member>()
+
+const reject = (status: number, text: string) => Effect.succeed(HttpServerResponse.text(text, { status }))
+
+const decoded = (bytes: ArrayBuffer) => {
+  try {
+    return requestCodec.decode(new Uint8Array(bytes))
+  } catch {
+    return undefined
+  }
+}
+
+const handleRequest = Effect.fnUntraced(
+  function*(member: Member, { handle }: Server.Server, inTurn: Uploads.InTurn, { allows }: Options) {
+    const request = yield* HttpServerRequest.HttpServerRequest
+    // Reject requests with an Origin header, which browsers send, so that a web page cannot run SQL on behalf of its
+    // visitors.
+    if (request.headers["origin"] !== undefined) return yield* reject(403, "browser clients cannot use this route")
+    if (request.headers["content-type"] !== "application/octet-stream") {
+      return yield* reject(415, "this route is for Sql.layerHttp")
+    }
+    const body = Effect.provideService(
+      request.arrayBuffer,
+      HttpIncomingMessage.MaxBodySize,
+      ByteSize.bytes(maxRequestBytes)
+    )
+    const bytes = yield* Effect.option(inTurn(Number(request.headers["content-length"]), body))
+    if (bytes._tag === "None") return yield* reject(413, requestTooLarge.message)
+    const message = decoded(bytes.value)
+    if (message === undefined) {
+      return yield* reject(400, "the request is from an incompatible version of @effect-raft/sql")
+    }
+    const allowed = Effect.isEffect(allows) ? yield* allows : allows
+    const rejection = allowed && rejectionOf(allowed, message.head, message.items)
+    if (rejection !== undefined) {
+      return HttpServerResponse.uint8Array(responseCodec.encode({ _tag: "Done", refusal: rejection }, []))
+    }
+    const timeout = Number(request.headers[timeoutHeader])
+    const handled = handle(message.head, message.items, mayReserve(allowed))
+    const limited = timeout > 0 ? Effect.provideService(handled, StatementTimeout, timeout) : handled
+    const response = Effect.map(limited, (reply) => encodeReply(message.head, reply))
+    return yield* withKeepalives(response, Number(request.headers[keepaliveHeader]), member.hasLeader)
+  }
+)
+
+export const layer = (path: HttpRouter.PathInput, options: Options) =>
+  Layer.unwrap(Effect.gen(function*() {
+    const member = members.get(yield* SqlClient.SqlClient)
+    if (member === undefined) return yield* Effect.die(new Error("Sql.route needs the SqlClient of Sql.layer"))
+    const server = yield* Server.make(member)
+    const handler = Effect.provideService(
+      handleRequest(member, server, Uploads.make(), options),
+      TimeoutLimit,
+      limitOf(options)
+    )
+    return HttpRouter.add("POST", path, handler)
+  }))

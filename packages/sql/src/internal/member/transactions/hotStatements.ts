@@ -1,0 +1,71 @@
+/** Predicts conflicts, so that a transaction takes a turn before a contended statement instead of running twice. */
+import type { Transaction } from "../../statements/backend.ts"
+import { describeStatement } from "../../statements/openTransaction.ts"
+import { plainInsertTarget } from "../../statements/parsing/plainInsert.ts"
+import { memoize } from "../../statements/parsing/statementKind.ts"
+import type { Request } from "../../statements/protocol/statement.ts"
+
+/** A repeated conflict adds `perConflict` turns. An uncontended or unused turn counts as `idleCost` turns. */
+const [perConflict, idleCost, maxTurns, maxStatements] = [128, 16, 2048, 100] as const
+
+/** Turns also serialize different rows. That pays only if a body takes at most this many milliseconds. */
+const maxBody = 10
+
+/**
+ * Parameters may be mere values, as in an upsert of new rows. An SQL text scores `perNewKey` for a repeated conflict
+ * with new parameters, and loses 1 per execution without a turn. At `hotScore` it is hot with any parameters.
+ */
+const [perNewKey, hotScore] = [8, 20] as const
+
+const targetOf = memoize((sql) => plainInsertTarget(sql) ?? "")
+
+/** Inserts contend for their table's next key. Other statements contend for the rows that their parameters select. */
+const keyOf = (request: Request): string => targetOf(request.sql) || describeStatement(request)
+
+export class HotStatements {
+  /** The number of turns that each statement has left. */
+  readonly #turns = new Map<string, number>()
+  readonly #scores = new Map<string, number>()
+
+  /** `last` is the latest statement that the transaction has issued. */
+  onConflict({ contention, steps }: Transaction, statement: string, last = steps.at(-1)): void {
+    if (contention === undefined || contention.conflicts === 0) return
+    const step = steps.find((each) => describeStatement(each) === statement)
+    if (step === undefined || targetOf(step.sql) === "" && (last ?? step).at - step.at > maxBody) return
+    if (Math.max(this.#turns.size, this.#scores.size) >= maxStatements) this.clear()
+    const key = this.#blame(step)
+    this.#turns.set(key, Math.min(maxTurns, (this.#turns.get(key) ?? 0) + perConflict))
+  }
+
+  /** Uses up one of the statement's turns, if it has any. */
+  needsTurn(request: Request, isIdle: boolean): boolean {
+    if (this.#turns.size === 0) return false
+    const { sql } = request
+    const [key, cost] = [this.#turns.has(sql) ? sql : keyOf(request), isIdle ? idleCost : 1]
+    const left = this.#turns.get(key) ?? 0
+    if (left > cost) this.#turns.set(key, left - cost)
+    else this.#turns.delete(key)
+    const score = this.#scores.get(sql) ?? 0
+    if (left === 0 && score > 0) this.#scores.set(sql, score - 1)
+    return left > 0
+  }
+
+  /** A transaction that ends without a commit has gained nothing from its turn. */
+  onUnusedTurn({ steps }: Transaction): void {
+    for (const step of steps) this.needsTurn(step, true)
+  }
+
+  clear(): void {
+    this.#turns.clear()
+    this.#scores.clear()
+  }
+
+  /** Scores a repeated conflict, and returns the key that gets its turns. */
+  #blame(request: Request): string {
+    const [{ sql }, key] = [request, keyOf(request)]
+    if (targetOf(sql) !== "" || this.#turns.has(key)) return key
+    const score = Math.min(hotScore, (this.#scores.get(sql) ?? 0) + perNewKey)
+    this.#scores.set(sql, score)
+    return score === hotScore ? sql : key
+  }
+}

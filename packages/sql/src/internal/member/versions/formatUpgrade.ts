@@ -1,0 +1,165 @@
+/**
+ * Upgrades the database to format version 4 once no member runs 0.4.0, and to 5 at feature level 2. See
+ * `sqlite/database/formatVersion.ts`.
+ *
+ * An older member stops applying at the first command of a newer version, so it never diverges. To avoid that stall, a
+ * node proposes the upgrade only if every member has announced support in its peer metadata. There is one exception: if
+ * the cluster has never had a command, the node does not wait for members that have never connected.
+ */
+import type { Raft } from "effect-raft/Raft"
+import { Busy, type Fatal, type NotLeader, type Unknown } from "effect-raft/RaftError"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import type { Scope } from "effect/Scope"
+import type { Database } from "../../sqlite/database/database.ts"
+import { runtime } from "../../sqlite/versions/runtime.ts"
+import type { FailedUpgrade } from "../../sqlite/versions/upgradeAttempts.ts"
+import { encodeV4, encodeV5 } from "../../statements/protocol/commandCodec.ts"
+import type { FormatVersion, Runtime } from "../../statements/protocol/statement.ts"
+import { Pending } from "../../workers/applyPipeline.ts"
+import type { Call } from "../../workers/calls.ts"
+import { orBusy } from "../transactions/optimisticExecution.ts"
+import { lacking } from "./memberSupport.ts"
+
+const newest = 5
+
+/** The interval at which the node checks the members' versions, in milliseconds. */
+const pollInterval = 1000
+
+/**
+ * The delay before the next attempt, in milliseconds. It is chosen so that failed attempts block writes for about 0.1%
+ * of the time. An operator who has skipped the upgrade gets an hour to drop the index that stalled it.
+ */
+const retryDelay = ({ millis }: FailedUpgrade): number =>
+  millis === undefined ? 3_600_000 : Math.max(60_000, 1000 * millis)
+
+const advice = "After version 1, unixepoch() returns an INTEGER. CAST(unixepoch(...) AS REAL) keeps the old values " +
+  "in an index or table. Recreate a table inside Sql.withoutForeignKeys."
+
+export interface FormatUpgrade {
+  /** The version in which to encode commands. It can lag behind the database, and it never decreases. */
+  readonly version: 1 | 2
+  /**
+   * Upgrades the database if all members support that. Run it before a statement. If it fails, the statement has not
+   * run.
+   */
+  readonly ensure: Effect.Effect<void, NotLeader | Busy | Fatal>
+}
+
+type Node = Pick<Raft["Service"], "peers" | "propose" | "read" | "status">
+
+/** Whether every connected member supports the upgrade, and whether all members have also connected. */
+const supportOf = (raft: Node) =>
+  Effect.zipWith(raft.status, lacking(raft), ({ members }, others) => ({
+    isSupported: !others.some(({ isOlder }) => isOlder),
+    isComplete: members.length > 0 && others.length === 0
+  }))
+
+/** Converts `Unknown` to `Busy`: the upgrade may have happened, but the statement that waits for it did not. */
+const unknownAsBusy = ({ reason = "the format upgrade has no outcome yet" }: Unknown) =>
+  Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 100, reason }))
+
+class Upgrader implements FormatUpgrade {
+  /** The database's version, as last read. */
+  #stored: FormatVersion = 1
+  readonly #raft: Node
+  readonly #call: Call<Database>
+  readonly #scope: Scope
+  readonly #runtime: Runtime
+  /** The log index of the last failed upgrade, from any member. After a failure, only `run` retries. */
+  #failedIndex = 0
+  /** The time left until the next attempt, in milliseconds. */
+  #delay = 0
+  /** The last proposal. Concurrent statements share it, because each upgrade entry could rebuild the indexes again. */
+  #attempt: Fiber.Fiber<void, NotLeader | Busy | Fatal | Unknown> | undefined
+
+  constructor(raft: Node, call: Call<Database>, scope: Scope, runtime: Runtime) {
+    this.#runtime = runtime
+    this.#scope = scope
+    this.#raft = raft
+    this.#call = call
+  }
+
+  get version(): 1 | 2 {
+    return this.#stored === 1 ? 1 : 2
+  }
+
+  readonly ensure = Effect.suspend(() =>
+    this.#stored >= 4 || this.#failedIndex > 0
+      ? Effect.void
+      : Effect.catchTag(this.#beforeStatement, "Unknown", unknownAsBusy)
+  )
+
+  /**
+   * Polls the members' versions and upgrades when they allow it. An empty database is upgraded by its first statement
+   * instead.
+   */
+  readonly run: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
+    while (this.#stored < newest) {
+      yield* Effect.ignore(Effect.gen({ self: this }, function*() {
+        const { isEmpty } = yield* this.#refresh
+        const { isComplete } = yield* supportOf(this.#raft)
+        if (!isEmpty && isComplete) yield* this.#upgrade
+      }))
+      if (this.#stored < newest) yield* Effect.sleep(pollInterval)
+      this.#delay = Math.max(0, this.#delay - pollInterval)
+    }
+  })
+
+  readonly #refresh = Effect.tap(orBusy(Effect.suspend(() => this.#call("format"))), ({ failedUpgrade, version }) => {
+    if (version > this.#stored) this.#stored = version
+    if (failedUpgrade === undefined || failedUpgrade.index <= this.#failedIndex) return Effect.void
+    this.#failedIndex = failedUpgrade.index
+    this.#delay = retryDelay(failedUpgrade)
+    return Effect.logWarning(
+      `the database cannot be upgraded to a newer format, and keeps version ${this.#stored}: ${failedUpgrade.message}.`,
+      ...this.#stored === 1 ? [advice] : [],
+      `The upgrade is retried in ${Math.round(this.#delay / 60_000)} min, or when a node restarts`
+    )
+  })
+
+  readonly #beforeStatement = Effect.gen({ self: this }, function*() {
+    const { isComplete, isSupported } = yield* supportOf(this.#raft)
+    // Until all members have connected, only an empty database may upgrade. An empty database is always at version 1.
+    if (!isSupported || !isComplete && this.#stored > 1) return
+    const local = yield* this.#refresh
+    if (isComplete) return yield* this.#upgrade
+    if (!local.isEmpty) return
+    // Catch up and check again, because the database may be empty only on this node.
+    yield* this.#raft.read(undefined, {})
+    if ((yield* this.#refresh).isEmpty && (yield* supportOf(this.#raft)).isSupported) yield* this.#upgrade
+  })
+
+  /** The newest version that the cluster allows. An existing database waits until the feature level is committed. */
+  readonly #target = Effect.map(
+    Effect.suspend(() => this.#raft.status),
+    ({ commit, featureLevel = 0, membershipIndex }) =>
+      featureLevel >= 2 && (this.#stored === 1 || membershipIndex <= commit) ? newest : 4
+  )
+
+  readonly #upgrade = Effect.gen({ self: this }, function*() {
+    if (this.#stored >= (yield* this.#target) || this.#delay > 0) return
+    if (this.#attempt === undefined || this.#attempt.pollUnsafe() !== undefined) {
+      this.#attempt = yield* Effect.forkIn(this.#propose, this.#scope)
+    }
+    const exit = yield* Fiber.await(this.#attempt)
+    // Only a shutdown interrupts the attempt. The caller's own request then reports the shutdown.
+    if (!Exit.hasInterrupts(exit)) yield* exit
+  })
+
+  readonly #propose = Effect.gen({ self: this }, function*() {
+    const command = (yield* this.#target) === newest ? encodeV5(this.#runtime) : encodeV4({ kind: "upgrade" })
+    const sent = yield* this.#raft.propose(command)
+    if (sent instanceof Pending) yield* orBusy(sent.reply)
+    yield* this.#refresh
+  })
+}
+
+/** Starts checking for the upgrade in the background. */
+export const make = Effect.fnUntraced(function*(raft: Node, call: Call<Database>, own: Runtime = runtime) {
+  const upgrader = new Upgrader(raft, call, yield* Effect.scope, own)
+  yield* Effect.forkScoped(upgrader.run)
+  const upgrade: FormatUpgrade = upgrader
+  return upgrade
+})

@@ -1,0 +1,117 @@
+/** Loads a SQL dump into a new database, one statement at a time. The dump can reach no other file. */
+import { statSync } from "node:fs"
+import { constants, DatabaseSync } from "node:sqlite"
+import { errcodeOf, messageOf } from "../../statements/errcode.ts"
+import { portable } from "../../statements/parsing/dump.ts"
+import { scan, textOf } from "../../statements/parsing/scanner.ts"
+import { statementsOf, type Tokens, transactionControlOf } from "../../statements/parsing/script.ts"
+import { bytesAt } from "../files/bytesAt.ts"
+import { isCausedByContent, Rejection } from "./rejection.ts"
+
+const chunkBytes = 64 * 1024
+
+/** The maximum number of characters in one statement. */
+const maxLength = 128 * 1024 * 1024
+
+/** Windows PowerShell writes redirected output as UTF-16. */
+const encodingOf = (file: string): string =>
+  ({ fffe: "utf-16le", feff: "utf-16be" })[bytesAt(file, 0, 2).toString("hex")] ?? "utf-8"
+
+/** Whether the file is readable and starts like a SQL script. */
+export const isDump = (file: string): boolean => {
+  try {
+    const start = statSync(file).isFile() ? new TextDecoder(encodingOf(file)).decode(bytesAt(file, 0, chunkBytes)) : ""
+    return /^\s*(?:--|\/\*|\.[a-z]{4}|(?:pragma|begin|create|drop|insert|attach)\b)/i.test(start)
+  } catch {
+    return false
+  }
+}
+
+const invalid = (line: number, message: string) => new Rejection("Source", `line ${line} of the dump: ${message}`)
+
+const truncated = "so the dump is incomplete. Create it again"
+
+const breaksIn = (text: string): number => text.split("\n").length - 1
+
+/** Yields each statement with its line. */
+function* statementsIn(file: string): Generator<{ sql: string; tokens: Tokens; line: number }> {
+  const decoder = new TextDecoder(encodingOf(file), { fatal: true })
+  let [text, line, position] = ["", 1, 0]
+  for (let isEnd = false; !isEnd;) {
+    if (text.length > maxLength) throw invalid(line, "the statement exceeds 128 MiB. Import the database file instead")
+    // Double the text while a statement is incomplete, so that scanning it again takes linear time in total.
+    const bytes = bytesAt(file, position, Math.max(chunkBytes, Math.min(text.length, maxLength - text.length)))
+    position += bytes.length
+    isEnd = bytes.length === 0
+    try {
+      text += decoder.decode(bytes, { stream: !isEnd })
+    } catch {
+      // The first three bytes may belong to the previous chunk's last character.
+      const lossy = new TextDecoder(decoder.encoding).decode(bytes)
+      const at = line + breaksIn(text + lossy.substring(0, lossy.indexOf("\ufffd", 3)))
+      throw invalid(at, "it is not valid UTF-8. Save the dump as UTF-8, or import the database file")
+    }
+    const nul = text.indexOf("\0")
+    if (nul >= 0) throw invalid(line + breaksIn(text.slice(0, nul)), "it contains a NUL character")
+    // Some Windows tools end a file with Ctrl-Z.
+    if (isEnd && text.endsWith("\u001a")) text = text.slice(0, -1)
+    let done = 0
+    for (const tokens of statementsOf(text)) {
+      const [start, end] = [tokens[0]?.start ?? 0, tokens.at(-1)?.end ?? 0]
+      line += breaksIn(text.slice(done, start))
+      done = start
+      if (tokens[0]?.word === ".") throw invalid(line, "dot commands are not supported")
+      const hasSemicolon = text[end] === ";" || scan(text.slice(end)).next().done !== true
+      if (!hasSemicolon && !isEnd) break
+      if (!hasSemicolon && transactionControlOf(tokens) !== "commit") {
+        throw invalid(line, `the statement has no end, ${truncated}`)
+      }
+      const sql = textOf(text, tokens)
+      yield { sql, tokens, line }
+      line += breaksIn(sql)
+      done = end
+    }
+    text = text.slice(done)
+  }
+}
+
+/** The pragmas that choose where SQLite writes, and how much memory it uses. They change no rows. */
+const ignoredPragmas = /^(?:\w+_directory|temp_store|journal_mode|locking_mode|synchronous|mmap_size|\w*cache_\w+)$/i
+
+const authorize = (action: number, first: string | null, second: string | null): number => {
+  if (action === constants.SQLITE_PRAGMA && ignoredPragmas.test(first ?? "")) return constants.SQLITE_IGNORE
+  // `VACUUM INTO` attaches its target. A plain `VACUUM` attaches a temporary database, whose name is empty.
+  const isDenied = action === constants.SQLITE_ATTACH && first !== "" ||
+    action === constants.SQLITE_FUNCTION && second === "fts3_tokenizer"
+  return isDenied ? constants.SQLITE_DENY : constants.SQLITE_OK
+}
+
+/** `SQLITE_MISMATCH` and `SQLITE_AUTH`. */
+const [mismatch, unauthorized] = [20, 23]
+
+/** Runs the dump with foreign keys off, as `sqlite3` does. Returns warnings. */
+export const loadDump = (file: string, target: string): ReadonlyArray<string> => {
+  const options = { defensive: false, enableForeignKeyConstraints: false, enableDoubleQuotedStringLiterals: true }
+  const database = new DatabaseSync(target, options)
+  try {
+    database.exec("PRAGMA synchronous = OFF; PRAGMA locking_mode = EXCLUSIVE")
+    database.setAuthorizer(authorize)
+    let [lastLine, hasCommit] = [1, false]
+    for (const { line, sql, tokens } of statementsIn(file)) {
+      const control = transactionControlOf(tokens)
+      if (control === "rollback") throw invalid(line, `sqlite3 writes ROLLBACK after an error, ${truncated}`)
+      hasCommit ||= control === "commit"
+      lastLine = line
+      try {
+        for (const each of portable(sql)) database.exec(each)
+      } catch (error) {
+        if (errcodeOf(error) === unauthorized) throw invalid(line, "a dump may not open other files")
+        throw isCausedByContent(error) || errcodeOf(error) === mismatch ? invalid(line, messageOf(error)) : error
+      }
+    }
+    if (database.isTransaction) throw invalid(lastLine, `no COMMIT follows, ${truncated}`)
+    return hasCommit ? [] : ["the dump has no COMMIT, so the import cannot check that it is complete"]
+  } finally {
+    database.close()
+  }
+}

@@ -1,0 +1,56 @@
+/** What an operator sees of the job tables, and the retry of a failed job. Members need no support for either. */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as JobCounts from "../../client/queue/jobCounts.ts"
+import { literal, quote } from "../../statements/parsing/scanner.ts"
+import type { Session } from "./consoleSession.ts"
+
+/** How many failures of a table are listed, and how many characters of each cause. */
+const limits = { failures: 100, why: 1000 }
+
+/** Recognizes a job table of any name by the index and the columns that Effect's migrations give it. */
+const tablesQuery = `SELECT name FROM sqlite_schema WHERE type = 'table'
+  AND sql LIKE '%queue_name%last_failure%visible_at%acquired_by%'
+  AND 'idx_' || name || '_take' COLLATE NOCASE IN (SELECT name FROM sqlite_schema WHERE type = 'index') ORDER BY name`
+
+const rowsOf = Effect.fnUntraced(function*(session: Session, statement: string) {
+  const chunks: Array<ReadonlyArray<ReadonlyArray<unknown>>> = []
+  yield* session.run(statement, ({ rows }) => Effect.sync(() => void chunks.push(rows)))
+  return chunks.flat()
+})
+
+const tablesOf = (session: Session) =>
+  Effect.map(rowsOf(session, tablesQuery), (rows) => rows.map(([name]) => String(name)))
+
+const describe = Effect.fnUntraced(function*(session: Session, table: string) {
+  const counts = yield* rowsOf(session, JobCounts.queryOf(table, { failed: Infinity, completed: Infinity }))
+  const now = yield* Clock.currentTimeMillis
+  const failures = yield* rowsOf(
+    session,
+    `SELECT queue_name, id, ${JobCounts.millisOf("updated_at")}, substr(last_failure, 1, ${limits.why})
+      ${JobCounts.latest(table, "failed", limits.failures)}`
+  )
+  return {
+    table,
+    queues: counts.map((row) => JobCounts.countsOf(row, now)),
+    failures: failures.map(([name, id, at, why]) => (
+      { name: String(name), id: String(id), at: Number(at), why: String(why ?? "") }
+    ))
+  }
+})
+
+export const jobTables = (session: Session) =>
+  Effect.flatMap(tablesOf(session), Effect.forEach((table) => describe(session, table)))
+
+export const retryJob = Effect.fnUntraced(function*(session: Session, queue: string, id: string) {
+  const isFailed = `id = ${literal(id)} AND queue_name = ${literal(queue)} AND state = 'failed'`
+  const retried: Array<string> = []
+  for (const table of yield* tablesOf(session)) {
+    // A wrong name or ID must write nothing to the log.
+    if ((yield* rowsOf(session, `SELECT 1 FROM ${quote(table)} WHERE ${isFailed}`)).length === 0) continue
+    const update = `UPDATE ${quote(table)} SET state = 'pending', attempts = 0, acquired_at = NULL, acquired_by = NULL,
+      visible_at = datetime('now'), updated_at = datetime('now') WHERE ${isFailed} RETURNING 1`
+    if ((yield* rowsOf(session, update)).length > 0) retried.push(table)
+  }
+  return retried
+})

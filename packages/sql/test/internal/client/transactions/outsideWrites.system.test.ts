@@ -1,0 +1,142 @@
+/** Writes that an ORM's transaction callback makes outside its transaction. */
+import * as Drizzle from "@effect-raft/sql/DrizzlePromise"
+import * as Kysely from "@effect-raft/sql/Kysely"
+import { describe, expect, it } from "@effect/vitest"
+import { Effect, Queue } from "effect"
+import { SqlClient } from "effect/sql"
+import { CompiledQuery } from "kysely"
+import { inspect } from "node:util"
+import { backends } from "../../../backends.ts"
+
+type Body = (run: (sql: string) => Promise<unknown>) => Promise<unknown>
+
+const insert = "INSERT INTO log VALUES (random())"
+
+const setUp = Effect.gen(function*() {
+  const [sql, drizzle, kysely] = [yield* SqlClient.SqlClient, yield* Drizzle.make(), yield* Kysely.make()]
+  yield* sql`CREATE TABLE log (n); CREATE TABLE counter (n); INSERT INTO counter VALUES (0)`
+  const transactions = [
+    (body: Body) => drizzle.transaction((tx) => body((text) => tx.all(text))),
+    (body: Body) => kysely.transaction().execute((trx) => body((text) => trx.executeQuery(CompiledQuery.raw(text))))
+  ] as const
+  const writes = [
+    () => drizzle.run(insert),
+    () => drizzle.batch([drizzle.run(insert)]),
+    () => kysely.executeQuery(CompiledQuery.raw(`${insert} RETURNING 1`)),
+    () => Effect.runPromise(sql.unsafe(insert)),
+    ...transactions.map((transaction) => () => transaction((run) => run(insert)))
+  ]
+  // Another caller, which each callback wakes synchronously.
+  const jobs = yield* Queue.make<() => void>()
+  const work = Effect.flatMap(Queue.take(jobs), (done) => Effect.map(sql`UPDATE counter SET n = n + 1`, done))
+  yield* Effect.forkChild(Effect.forever(work), { startImmediately: true })
+  /** Runs `body` in three attempts of a transaction. */
+  const contended = (body: (attempt: number) => Promise<unknown>, transaction = transactions[0]) => {
+    let attempts = 0
+    return transaction(async (run) => {
+      await run("SELECT n FROM counter")
+      const result = await body(++attempts)
+      if (attempts < 3) await new Promise<void>((done) => Queue.offerUnsafe(jobs, done))
+      await run("UPDATE counter SET n = n + 1")
+      return [attempts, result]
+    })
+  }
+  return { contended, drizzle, transactions, writes, drain: async () => (await drizzle.run("DELETE FROM log")).changes }
+})
+
+describe.each(backends)("outside writes on %s", (_, backend) => {
+  const test = (name: string, body: (tools: Effect.Success<typeof setUp>) => Promise<void>) =>
+    it.live(name, () =>
+      Effect.flatMap(setUp, (tools) => Effect.promise(() => body(tools))).pipe(
+        Effect.provideServiceEffect(SqlClient.SqlClient, backend)
+      ))
+
+  test("commits a write once, with and without a conflict", async ({ drain, transactions, writes }) => {
+    for (const transaction of transactions) {
+      for (const write of writes) {
+        const afterReading = (table: string) =>
+          transaction(async (run) => {
+            await run(`SELECT count(*) FROM ${table}`)
+            await write()
+            await run("UPDATE counter SET n = n + 1")
+          })
+        await afterReading("counter")
+        expect(await drain()).toBe(1)
+        expect(await afterReading("log").catch(inspect)).toContain("tx, not db")
+        expect(await drain()).toBe(1)
+      }
+    }
+  })
+
+  test("does not restrict a worker that the callback wakes", async ({ contended, drizzle }) => {
+    await contended(async () => {})
+    expect(await drizzle.values("SELECT n FROM counter")).toEqual([[3]])
+  })
+
+  test("commits an audit record once if other callers cause retries", async ({ contended, drain, drizzle, transactions }) => {
+    const audit = () => drizzle.get(`${insert} RETURNING rowid`)
+    for (const transaction of transactions) {
+      const result = await contended(async () => [await audit(), await audit()], transaction)
+      expect([result, await drain()]).toEqual([[3, [{ rowid: 1 }, { rowid: 2 }]], 2])
+    }
+  })
+
+  test("rejects an insert whose values change in a retry", async ({ contended, drain, drizzle }) => {
+    expect(await contended((n) => drizzle.run(`INSERT INTO log VALUES (${n})`)).catch(inspect)).toContain("tx, not db")
+    expect(await drain()).toBe(1)
+  })
+
+  test("does not repeat an increment", async ({ contended, drizzle }) => {
+    await drizzle.run("INSERT INTO log VALUES (0)")
+    await contended(() => drizzle.run("UPDATE log SET n = n + 1"))
+    const read = async () => (await drizzle.get<{ n: number }>("SELECT n FROM log")).n
+    for (const valueOf of [async () => await read() + 1, async (attempt: number) => `n + ${attempt}`]) {
+      const outcome = contended(async (attempt) => drizzle.run(`UPDATE log SET n = ${await valueOf(attempt)}`))
+      expect(await outcome.catch(inspect)).toContain("tx, not db")
+    }
+    expect(await read()).toBe(3)
+  })
+
+  test("keeps the last of the values that retries assign", async ({ contended, drizzle }) => {
+    await drizzle.run(insert)
+    await contended((n) => drizzle.run(`UPDATE log SET n = ${n % 2}`))
+    expect(await drizzle.values("SELECT n FROM log")).toEqual([[1]])
+  })
+
+  test("does not reuse the result of a write that a later one has undone", async ({ contended, drizzle }) => {
+    for (const undo of ["UPDATE log SET n = 2", "DELETE FROM log"]) {
+      await contended(async (attempt) => {
+        await drizzle.run("INSERT INTO log (rowid, n) VALUES (1, 1) ON CONFLICT DO UPDATE SET n = 1")
+        if (attempt < 3) await drizzle.run(undo)
+      })
+      expect(await drizzle.values("SELECT n FROM log")).toEqual([[1]])
+    }
+  })
+
+  test("accepts an idempotent write that causes the retry", async ({ drizzle, transactions: [transaction] }) => {
+    const ensure = (id: number) => `INSERT OR IGNORE INTO log (rowid, n) VALUES (${id}, 0)`
+    const afterReading = (write: () => Promise<unknown>) =>
+      transaction(async (run) => [await run("SELECT * FROM log"), await write(), await run("UPDATE counter SET n = 1")])
+    await afterReading(() => drizzle.run(ensure(1)))
+    await afterReading(() => drizzle.batch([drizzle.run(ensure(2))]))
+    await afterReading(() => drizzle.run("UPDATE log SET n = 5"))
+    let n = 5
+    expect(await afterReading(() => drizzle.run(`UPDATE log SET n = ${++n}`)).catch(inspect)).toContain("tx, not db")
+    expect(await drizzle.values("SELECT n FROM log")).toEqual([[6], [6]])
+  })
+
+  test("retries after an outside read, beside other writers", async ({ drain, drizzle }) => {
+    let attempts = 0
+    await Promise.all(Array.from({ length: 8 }, async () => {
+      await drizzle.transaction(async (tx) => {
+        attempts++
+        const { n } = await tx.get<{ n: number }>("SELECT n FROM counter")
+        await drizzle.all("SELECT count(*) FROM log")
+        await tx.run(`UPDATE counter SET n = ${n + 1}`)
+      })
+      await drizzle.run(insert)
+    }))
+    expect([await drizzle.values("SELECT n FROM counter"), await drain()]).toEqual([[[8]], 8])
+    expect(attempts).toBeGreaterThan(8)
+  })
+})

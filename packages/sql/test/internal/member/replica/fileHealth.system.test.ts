@@ -1,0 +1,89 @@
+/** The timing of integrity checks and file checks. */
+import { assert, it } from "@effect/vitest"
+import { Cause, Effect, Exit, Stream } from "effect"
+import { TestClock } from "effect/testing"
+import { join } from "node:path"
+import { FileHealth } from "../../../../src/internal/member/replica/fileHealth.ts"
+import * as GuardedFile from "../../../../src/internal/member/replica/guardedFile.ts"
+import * as Machine from "../../../../src/internal/member/replica/stateMachine.ts"
+import { StatementStopped } from "../../../../src/internal/statements/statementTimeout.ts"
+import { ApplyPipeline } from "../../../../src/internal/workers/applyPipeline.ts"
+import * as Writer from "../../../../src/internal/workers/writer.ts"
+import { startMember } from "../../../singleMember.ts"
+import { temporaryDirectory } from "../../../temporaryDirectory.ts"
+import { createDocs, hideRow } from "../../sqlite/files/corruption.ts"
+
+const ignore = () => {}
+
+it.live(
+  "a snapshot's finding does not condemn the file that has replaced the corrupt one",
+  () =>
+    Effect.gen(function*() {
+      const file = join(yield* temporaryDirectory, "app.db")
+      yield* Effect.scoped(Effect.flatMap(startMember({ file }), (sql) => sql.unsafe(createDocs)))
+      hideRow(file)
+      const writer = yield* Writer.open(file, 60_000)
+      const readers = { read: () => Effect.never, view: Effect.never }
+      const { image } = yield* GuardedFile.make({
+        file,
+        writer,
+        readers,
+        onReplaced: ignore,
+        suspendReaders: Effect.void
+      })
+      // After an unfinished snapshot, the next one does not freeze the file.
+      const { bytes } = yield* Effect.andThen(image, image)
+      yield* writer.call("discardDamaged", "corrupt", 0)
+      yield* writer.call("describe")
+      assert.include(String(yield* Effect.exit(Stream.runDrain(bytes))), "is corrupt")
+      assert.isUndefined(writer.damage)
+    })
+)
+
+const withStuckWriter = Effect.fnUntraced(function*(check: Effect.Effect<undefined>) {
+  const writer = {
+    call: () => Effect.never,
+    damage: undefined,
+    diskId: 0,
+    onResponse: undefined,
+    pipeline: new ApplyPipeline(ignore, 1000),
+    whyBlocked: () => "an entry is stuck"
+  }
+  const file = join(yield* temporaryDirectory, "app.db")
+  return new FileHealth({ file, writer, check, onPoll: ignore, onReplaced: ignore })
+})
+
+it.effect("a read fails if a stuck writer cannot confirm the file", () =>
+  Effect.gen(function*() {
+    const read = yield* Effect.forkChild((yield* withStuckWriter(Effect.undefined)).guard(Effect.void))
+    yield* TestClock.adjust(2000)
+    assert.include(String(read.pollUnsafe() ?? Exit.void), "an entry is stuck")
+  }))
+
+it.effect("a suspicious error soon after a clean integrity check causes another check", () =>
+  Effect.gen(function*() {
+    let checks = 0
+    const health = yield* withStuckWriter(Effect.sync(() => void checks++))
+    const { files } = health.extend(Machine.make({ call: () => Effect.never, onReplaced: ignore }, ignore))
+    yield* Effect.forkChild(files?.watch?.({ isAlone: () => true, raise: () => Effect.void }) ?? Effect.void)
+    for (const millis of [1000, 180_000]) {
+      health.onFailure(Cause.die(new Error("database disk image is malformed")))
+      yield* TestClock.adjust(millis)
+    }
+    assert.strictEqual(checks, 2)
+  }))
+
+it.effect.each([
+  { cause: Cause.die(new Error("vtable constructor failed: f")), expected: 1 },
+  { cause: Cause.die(new StatementStopped({ errcode: 9, message: "cancelled" })), expected: 0 },
+  { cause: Cause.interrupt(), expected: 0 }
+])("only a node-local read failure causes an integrity check: %#", ({ cause, expected }) =>
+  Effect.gen(function*() {
+    let checks = 0
+    const health = yield* withStuckWriter(Effect.sync(() => void checks++))
+    const { files } = health.extend(Machine.make({ call: () => Effect.never, onReplaced: ignore }, ignore))
+    yield* Effect.forkChild(files?.watch?.({ isAlone: () => true, raise: () => Effect.void }) ?? Effect.void)
+    health.onFailure(cause)
+    yield* TestClock.adjust(1000)
+    assert.strictEqual(checks, expected)
+  }))

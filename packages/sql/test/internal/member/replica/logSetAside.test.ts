@@ -1,0 +1,19 @@
+/** The log line for a database that the node has set aside. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Logger } from "effect"
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { logSetAside } from "../../../../src/internal/member/replica/logSetAside.ts"
+import { setAside } from "../../../../src/internal/sqlite/files/setAside.ts"
+import { temporaryDirectory } from "../../../temporaryDirectory.ts"
+
+it.effect.each(["", "-wal"])("the log names the file that was kept: app.db%s", (suffix) =>
+  Effect.gen(function*() {
+    const file = join(yield* temporaryDirectory, "app.db")
+    writeFileSync(file + suffix, "rows")
+    const lines: Array<unknown> = []
+    yield* logSetAside(setAside(file, file, "orphaned"), "orphaned", "it was changed").pipe(
+      Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))]))
+    )
+    assert.include(lines.join(), `moved to ${file}-raft-orphaned-1${suffix},`)
+  }))

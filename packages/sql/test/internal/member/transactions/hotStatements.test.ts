@@ -1,0 +1,30 @@
+import { expect, it } from "@effect/vitest"
+import { HotStatements } from "../../../../src/internal/member/transactions/hotStatements.ts"
+import { Transaction } from "../../../../src/internal/statements/backend.ts"
+import { describeStatement } from "../../../../src/internal/statements/openTransaction.ts"
+import type { Request } from "../../../../src/internal/statements/protocol/statement.ts"
+
+const sql = "INSERT INTO users (email) VALUES (?) ON CONFLICT DO UPDATE SET visits = visits + 1 RETURNING id"
+const upsert = (email: string): Request => ({ sql, params: [email], form: "rows", bigints: false, at: 0, seed: "" })
+
+/** Reports a repeated conflict for each email, with `executions` of other parameters before each. */
+const afterConflicts = (emails: string, executions: number) => {
+  const hot = new HotStatements()
+  for (const email of emails) {
+    for (let count = 0; count < executions; count++) hot.needsTurn(upsert("other"), false)
+    const transaction = new Transaction(false, { name: email, conflicts: 1 })
+    transaction.steps.push({ ...upsert(email), resultDigest: "" })
+    hot.onConflict(transaction, describeStatement(upsert(email)))
+  }
+  return hot
+}
+
+it("a statement that keeps conflicting with different parameters takes turns with any parameters", () => {
+  expect(afterConflicts("abcde", 2).needsTurn(upsert("new"), false)).toBe(true)
+})
+
+it("one hot row, or occasional conflicts, leave the other rows concurrent", () => {
+  for (const hot of [afterConflicts("aaaaaaaa", 2), afterConflicts("abcdefgh", 20)]) {
+    expect(["a", "new"].map((email) => hot.needsTurn(upsert(email), false))).toEqual([true, false])
+  }
+})

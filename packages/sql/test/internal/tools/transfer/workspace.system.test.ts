@@ -1,0 +1,36 @@
+/** The steps of a transfer that write a file. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Latch } from "effect"
+import { writeFileSync } from "node:fs"
+import { open } from "node:fs/promises"
+import { join } from "node:path"
+import { setTimeout } from "node:timers/promises"
+import { vi } from "vitest"
+import * as Workspace from "../../../../src/internal/tools/transfer/workspace.ts"
+import { temporaryDirectory } from "../../../temporaryDirectory.ts"
+
+/** Runs a step that creates its file late, and ends as soon as an fsync has started. */
+const write = Effect.fnUntraced(function*(datasync: () => Promise<void>) {
+  const { path, step } = yield* Workspace.make(join(yield* temporaryDirectory, "target"))
+  const handle = yield* Effect.promise(() => open(import.meta.filename))
+  yield* Effect.promise(() => handle.close())
+  const isSyncing = yield* Latch.make()
+  const spy = vi.spyOn(Object.getPrototypeOf(handle), "datasync").mockImplementation(() => {
+    isSyncing.openUnsafe()
+    return datasync()
+  })
+  yield* Effect.addFinalizer(() => Effect.sync(() => spy.mockRestore()))
+  const create = Effect.delay(Effect.sync(() => writeFileSync(path("copy"), "pages")), 300)
+  return yield* step("copying", Effect.as(Effect.andThen(create, isSyncing.await), "copied"), path("copy"))
+})
+
+describe("a step that writes a file", { concurrent: false }, () => {
+  it.live("fsyncs the file before it is complete", () =>
+    Effect.map(write(async () => {}), (result) => assert.strictEqual(result, "copied")))
+
+  it.live("fails if an fsync fails, also after the last write", () =>
+    Effect.map(
+      Effect.flip(write(() => setTimeout(20).then(() => Promise.reject(new Error("EIO"))))),
+      ({ message }) => assert.include(message, "EIO")
+    ))
+})
