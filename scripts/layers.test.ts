@@ -17,7 +17,7 @@ const stability = stabilityOf((path) => effect.get(path))
 
 /** The formatted violations that `layers` reports for these files. */
 const violations = (files: Readonly<Record<string, string>>): ReadonlyArray<string> => {
-  const manifests = ["raft", "storage", "transport", "testing"].map((
+  const manifests = ["raft", "sql", "storage", "transport", "testing"].map((
     name
   ) => [`packages/${name}/package.json`, manifest])
   const sources = new Map<string, string>()
@@ -184,6 +184,37 @@ describe("layers", () => {
         + " list as a dependency"
       ]
     )
+  })
+
+  const sql = "packages/sql/src/internal"
+
+  it.each([
+    ["member", "../client/connection/errors.ts"],
+    ["workers", "effect/Effect"],
+    ["sqlite", "./files/wal.ts"],
+    ["sqlite", "effect-raft/shared/SqliteHeader"]
+  ])("lets the SQL folder %s import %s", (folder, specifier) => {
+    assert.deepStrictEqual(violations({ [`${sql}/${folder}/a.ts`]: `import "${specifier}"` }), [])
+  })
+
+  it.each([
+    ["client", "../member/replica/replica.ts"],
+    ["client", "../sqlite/database/catalog.ts"],
+    ["tools", "../member/replica/replica.ts"],
+    ["statements", "../../SqlFile.ts"],
+    ["sqlite", "../workers/calls.ts"],
+    ["sqlite", "effect"],
+    ["sqlite", "effect/Effect"]
+  ])("does not let the SQL folder %s import %s", (folder, specifier) => {
+    assert.deepStrictEqual(violations({ [`${sql}/${folder}/a.ts`]: `import type { A } from "${specifier}"` }), [
+      `${sql}/${folder}/a.ts:1: imports ${specifier}, which is not allowed in ${sql}/${folder}`
+    ])
+  })
+
+  it("rejects a SQL folder that is missing from the table", () => {
+    assert.deepStrictEqual(violations({ [`${sql}/cache/a.ts`]: "" }), [
+      `${sql}/cache/a.ts:1: cache is missing from \`sqlFolders\` in scripts/layers.ts`
+    ])
   })
 
   it("rejects import cycles, including type imports", () => {
