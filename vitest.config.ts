@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os"
 import { sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { defineConfig } from "vitest/config"
-import { sampledSearches, type Tier, tierOf, tiers } from "./scripts/tiers.ts"
+import { sampledSearches, type Tier, tierOf, tiers } from "./scripts/runners/tiers.ts"
 
 /** Only a run of the whole unit tier samples the searches. A run by name would otherwise find them twice. */
 const isUnitRun = process.env["TEST_TIER"] === "unit"

@@ -14,7 +14,7 @@ import * as ModelConfigurations from "@effect-raft/testing/ModelConfigurations"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { parseArgs } from "node:util"
-import * as MeasuredCommit from "./measuredCommit.ts"
+import * as MeasuredCommit from "./pages/measuredCommit.ts"
 
 /** The recorded result of one configuration. */
 interface Line extends Omit<ModelCheck.Report, "counterexample"> {

@@ -18,15 +18,15 @@ import { existsSync, writeFileSync } from "node:fs"
 import { join, relative, resolve, sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
-import * as Evidence from "./evidence.ts"
-import * as Findings from "./findings.ts"
-import * as MeasuredCommit from "./measuredCommit.ts"
 import { mutants } from "./mutants/all.ts"
 import { type Bench, makeBench, tryWith } from "./mutants/bench.ts"
 import { changedLines } from "./mutants/changed.ts"
 import { applyTo, areaOf, type Mutant } from "./mutants/Mutant.ts"
 import type { Removal } from "./mutants/removals.ts"
 import { search } from "./mutants/search.ts"
+import * as Evidence from "./mutation/evidence.ts"
+import * as Findings from "./mutation/findings.ts"
+import * as MeasuredCommit from "./pages/measuredCommit.ts"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
 const resultsPath = join(root, "docs/internals/scoreboard/mutants.json")

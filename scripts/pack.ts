@@ -5,8 +5,8 @@
 import { execFileSync } from "node:child_process"
 import { globSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { bundlePackage } from "./bundlePackage.ts"
-import { copyPackage, folders } from "./packages.ts"
+import { bundlePackage } from "./packaging/bundlePackage.ts"
+import { copyPackage, folders } from "./packaging/packages.ts"
 
 const run = (command: string, ...args: ReadonlyArray<string>) =>
   execFileSync(command, args, { stdio: "inherit", shell: process.platform === "win32" })

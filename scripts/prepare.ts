@@ -6,8 +6,8 @@
  */
 import { execFileSync } from "node:child_process"
 import { join, resolve } from "node:path"
-import { bundlePackage } from "./bundlePackage.ts"
-import { copyPackage, folders, linkPackage, linkStableDrizzle, manifestOf } from "./packages.ts"
+import { bundlePackage } from "./packaging/bundlePackage.ts"
+import { copyPackage, folders, linkPackage, linkStableDrizzle, manifestOf } from "./packaging/packages.ts"
 
 const run = (command: string, ...args: ReadonlyArray<string>) =>
   execFileSync(command, args, { stdio: "inherit", shell: process.platform === "win32" })

@@ -19,8 +19,8 @@ import { tmpdir } from "node:os"
 import { join, relative, sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { add, type Counts } from "../test/TestCounts.ts"
-import * as Findings from "./findings.ts"
-import * as MeasuredCommit from "./measuredCommit.ts"
+import * as Findings from "./mutation/findings.ts"
+import * as MeasuredCommit from "./pages/measuredCommit.ts"
 import type { Tally } from "./torture.ts"
 
 const root = fileURLToPath(new URL("../", import.meta.url))

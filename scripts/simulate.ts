@@ -15,7 +15,7 @@ import { parseArgs } from "node:util"
 import * as Plan from "../test/wholenode/Plan.ts"
 import { isViolation, type Report, run } from "../test/wholenode/Run.ts"
 import { shrink } from "../test/wholenode/Shrink.ts"
-import * as MeasuredCommit from "./measuredCommit.ts"
+import * as MeasuredCommit from "./pages/measuredCommit.ts"
 
 interface Seeds {
   readonly from: number

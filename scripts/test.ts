@@ -11,8 +11,16 @@
  */
 import { spawn, spawnSync } from "node:child_process"
 import { mkdirSync, readFileSync, rmSync } from "node:fs"
-import { failUnexpectedSkip, isFailure, lineOf, type Result, resultsOf, summaryOf, withFailure } from "./tally.ts"
-import { tiers } from "./tiers.ts"
+import {
+  failUnexpectedSkip,
+  isFailure,
+  lineOf,
+  type Result,
+  resultsOf,
+  summaryOf,
+  withFailure
+} from "./runners/tally.ts"
+import { tiers } from "./runners/tiers.ts"
 
 const gates: ReadonlyArray<readonly [name: string, command: string, ...args: ReadonlyArray<string>]> = [
   ["format", "dprint", "check"],

@@ -6,13 +6,13 @@
  */
 import { basename, join } from "node:path/posix"
 import { type ESTree, Visitor, type VisitorObject } from "vite"
-import { guideViolations } from "./guideRules.ts"
+import { guideViolations } from "./checks/guideRules.ts"
+import { sections } from "./checks/sections.ts"
+import { readSources, report, type Sources, type Violation } from "./checks/sources.ts"
+import { type Module, parseAll } from "./checks/syntax.ts"
+import { misplacedTests, nondeterministicUnitTests } from "./checks/testRules.ts"
+import { findRetiredWords } from "./checks/vocabulary.ts"
 import { engine, engineFile } from "./layers.ts"
-import { sections } from "./sections.ts"
-import { readSources, report, type Sources, type Violation } from "./sources.ts"
-import { type Module, parseAll } from "./syntax.ts"
-import { misplacedTests, nondeterministicUnitTests } from "./testRules.ts"
-import { findRetiredWords } from "./vocabulary.ts"
 import * as Wrap from "./wrap.ts"
 
 const maxFileLines = 600

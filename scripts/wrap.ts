@@ -5,8 +5,8 @@
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { readSources } from "./sources.ts"
-import { type Module, parseAll } from "./syntax.ts"
+import { readSources } from "./checks/sources.ts"
+import { type Module, parseAll } from "./checks/syntax.ts"
 
 export const maxColumns = 120
 

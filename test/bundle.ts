@@ -3,7 +3,7 @@ import { mkdirSync, renameSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { build, type InlineConfig, type Plugin } from "vite"
-import { eagerDriver } from "../scripts/bundlePackage.ts"
+import { eagerDriver } from "../scripts/packaging/bundlePackage.ts"
 
 /** Bundles with Vite and returns the output chunks. Writes files only if the options enable it. */
 export const bundle = async (options: InlineConfig) => {

@@ -1,8 +1,8 @@
 /** A scratch copy of the project, in which tests run against one mutated file at a time. */
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import * as Evidence from "../evidence.ts"
-import * as Scratch from "../scratch.ts"
+import * as Evidence from "../mutation/evidence.ts"
+import * as Scratch from "../mutation/scratch.ts"
 
 export interface Bench {
   readonly root: string

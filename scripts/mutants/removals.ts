@@ -6,7 +6,7 @@
  * find nothing.
  */
 import { type ESTree, Visitor } from "vite"
-import type { Module } from "../syntax.ts"
+import type { Module } from "../checks/syntax.ts"
 
 /** One removal mutant. */
 export interface Removal {

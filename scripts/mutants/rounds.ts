@@ -1,8 +1,8 @@
 /** Runs rounds of test files in a copy of the project, with one removal per round. */
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { outerEnvironment } from "../evidence.ts"
-import { runNode } from "../runNode.ts"
+import { outerEnvironment } from "../mutation/evidence.ts"
+import { runNode } from "../runners/runNode.ts"
 
 /** One run of a test file, with one removal or none. */
 export interface Round {

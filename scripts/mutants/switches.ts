@@ -1,5 +1,5 @@
 /** Compiles all removals of a file into one source, with runtime switches that select the active one. */
-import type { Module } from "../syntax.ts"
+import type { Module } from "../checks/syntax.ts"
 import type { Removal } from "./removals.ts"
 
 /** A removal with the number of its switch. */

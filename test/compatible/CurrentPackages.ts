@@ -1,7 +1,7 @@
 /** Installs the current packages as they would be published. */
 import { join } from "node:path"
-import { bundlePackage } from "../../scripts/bundlePackage.ts"
-import { folders, manifestOf } from "../../scripts/packages.ts"
+import { bundlePackage } from "../../scripts/packaging/bundlePackage.ts"
+import { folders, manifestOf } from "../../scripts/packaging/packages.ts"
 import { install } from "../released/Packages.ts"
 import { root, tsc } from "../released/Release.ts"
 

@@ -1,6 +1,6 @@
 /**
  * Compiles the examples and guide snippets of each released version against the current packages, and runs the
- * snippets. Those still in the current guide are run by `scripts/guide.package.test.ts` instead.
+ * snippets. Those still in the current guide are run by `scripts/pages/guide.package.test.ts` instead.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -8,7 +8,7 @@ import { execFile } from "node:child_process"
 import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { promisify } from "node:util"
-import { linkStableDrizzle } from "../../scripts/packages.ts"
+import { linkStableDrizzle } from "../../scripts/packaging/packages.ts"
 import { bundlePrograms } from "../bundle.ts"
 import { isServer, runServer } from "../guide/servers.ts"
 import { environment, isSuite, withFreePorts, withoutRaces } from "../guide/snippets.ts"

@@ -11,7 +11,7 @@ import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeF
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { promisify } from "node:util"
-import { folders } from "../../scripts/packages.ts"
+import { folders } from "../../scripts/packaging/packages.ts"
 import { freePorts } from "../freePorts.ts"
 import { withoutBusyWarnings } from "../printed.ts"
 import { root, tsc } from "../released/Release.ts"

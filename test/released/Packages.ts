@@ -1,7 +1,7 @@
 /** Installs the packages of a checkout so that their types can be compared with those of another checkout. */
 import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { copyPackage, folders, manifestOf } from "../../scripts/packages.ts"
+import { copyPackage, folders, manifestOf } from "../../scripts/packaging/packages.ts"
 
 /**
  * Removes private members and unique symbols. TypeScript compares them nominally, so two versions of the same type

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { cp } from "node:fs/promises"
 import { stripTypeScriptTypes } from "node:module"
 import { join } from "node:path"
-import { manifestOf } from "../../scripts/packages.ts"
+import { manifestOf } from "../../scripts/packaging/packages.ts"
 import { installBundled } from "../compatible/CurrentPackages.ts"
 import { programOf, sources } from "../programs.ts"
 import { latest, releases, results, unpack } from "../released/Release.ts"

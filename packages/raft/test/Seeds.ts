@@ -3,7 +3,7 @@
  *
  * Without `SEED`, tests use the same few seeds every time and finish within seconds. `pnpm torture` sets a different
  * `SEED` in each run; tests then start from that seed and run many more iterations. In the unit tier, the
- * `sampledSearches` of `scripts/tiers.ts` run fewer.
+ * `sampledSearches` of `scripts/runners/tiers.ts` run fewer.
  */
 const given = process.env["SEED"]
 

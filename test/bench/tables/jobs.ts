@@ -1,6 +1,6 @@
 /** `SqlQueue` with `QueueWorker` on three nodes, with and without idle queues, compared with pg-boss. */
 import { join } from "node:path"
-import { manifestOf } from "../../../scripts/packages.ts"
+import { manifestOf } from "../../../scripts/packaging/packages.ts"
 import * as Bursts from "../Bursts.ts"
 import * as JobBursts from "../JobBursts.ts"
 import { backlogPerMillisecond, pause } from "../nodes/jobWorkload.ts"

@@ -4,7 +4,7 @@
  * Workers start on demand, and by then a deployment may have replaced or removed the package's files. A worker also
  * resolves no modules, so it needs none of the application's loaders, such as that of Yarn PnP.
  *
- * In the published bundle, `scripts/bundlePackage.ts` replaces this module with one that contains the code.
+ * In the published bundle, `scripts/packaging/bundlePackage.ts` replaces this module with one that contains the code.
  */
 import * as Result from "effect/Result"
 import { readFileSync } from "node:fs"

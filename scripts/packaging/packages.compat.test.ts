@@ -2,8 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { release } from "../packages/raft/src/internal/observability/status/version.ts"
-import { releases, root, versions } from "../test/released/Release.ts"
+import { release } from "../../packages/raft/src/internal/observability/status/version.ts"
+import { releases, root, versions } from "../../test/released/Release.ts"
 import { folders, manifestOf } from "./packages.ts"
 
 it.each([".", ...folders.map((folder) => `packages/${folder}`)])("%s has the version that nodes report", (folder) => {

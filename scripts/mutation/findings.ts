@@ -2,9 +2,9 @@
 import { createHash } from "node:crypto"
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
+import { type Area, areaOf, type Mutant } from "../mutants/Mutant.ts"
+import type { MeasuredCommit } from "../pages/measuredCommit.ts"
 import { layers } from "./evidence.ts"
-import type { MeasuredCommit } from "./measuredCommit.ts"
-import { type Area, areaOf, type Mutant } from "./mutants/Mutant.ts"
 
 /** The result of one test layer for one mutant. */
 export interface Finding {

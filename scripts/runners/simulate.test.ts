@@ -2,11 +2,11 @@
 import * as Linearizability from "@effect-raft/testing/Linearizability"
 import type { Operation } from "@effect-raft/testing/Operation"
 import { assert, describe, it } from "@effect/vitest"
-import * as Outcomes from "../test/wholenode/Outcomes.ts"
-import * as Plan from "../test/wholenode/Plan.ts"
-import type { Report } from "../test/wholenode/Run.ts"
-import * as WordLists from "../test/wholenode/WordLists.ts"
-import { tally } from "./simulate.ts"
+import * as Outcomes from "../../test/wholenode/Outcomes.ts"
+import * as Plan from "../../test/wholenode/Plan.ts"
+import type { Report } from "../../test/wholenode/Run.ts"
+import * as WordLists from "../../test/wholenode/WordLists.ts"
+import { tally } from "../simulate.ts"
 
 const report = (seed: number, verdict: Report["verdict"]): Report => ({
   plan: Plan.draw(seed),

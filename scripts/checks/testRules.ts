@@ -1,9 +1,9 @@
 /** The checks of `tidy` for test files: test folders mirror `src`, and unit tests do not depend on real time. */
 import { dirname, join } from "node:path/posix"
 import { type ESTree, Visitor } from "vite"
+import { sampledSearches, tierOf } from "../runners/tiers.ts"
 import type { Violation } from "./sources.ts"
 import type { Module } from "./syntax.ts"
-import { sampledSearches, tierOf } from "./tiers.ts"
 
 type Modules = ReadonlyMap<string, Module>
 

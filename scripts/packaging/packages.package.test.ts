@@ -15,7 +15,7 @@ it("a package built from git has its commit in the version that nodes report", (
     const file = "internal/observability/status/version"
     mkdirSync(source)
     for (const name of ["package.json", `src/${file}.ts`]) {
-      cpSync(join(import.meta.dirname, "../packages/raft", name), join(source, name))
+      cpSync(join(import.meta.dirname, "../../packages/raft", name), join(source, name))
     }
     cpSync(join(source, `src/${file}.ts`), join(source, `dist/${file}.js`))
     const releaseIn = (folder: string) => /"(.*)"/.exec(readFileSync(join(folder, `dist/${file}.js`), "utf8"))?.[1]

@@ -2,13 +2,13 @@
 import { assert, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import { mutants } from "../mutants/all.ts"
+import { makeBench } from "../mutants/bench.ts"
+import { examine, layersFor } from "../mutate.ts"
 import * as Evidence from "./evidence.ts"
 import * as Findings from "./findings.ts"
-import { mutants } from "./mutants/all.ts"
-import { makeBench } from "./mutants/bench.ts"
-import { examine, layersFor } from "./mutate.ts"
 
-const root = join(import.meta.dirname, "..")
+const root = join(import.meta.dirname, "../..")
 
 /** An engine mutant and a storage mutant, each with the fastest layer that kills it. */
 const sample = [

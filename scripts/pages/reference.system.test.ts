@@ -1,9 +1,9 @@
 /** Tests the generated tables of the guide. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { pages } from "./reference.ts"
-import { rowsOf } from "./reference/settings.ts"
-import { fill } from "./reference/tables.ts"
+import { pages } from "../reference.ts"
+import { rowsOf } from "../reference/settings.ts"
+import { fill } from "../reference/tables.ts"
 
 it.live("the tables of settings, commands and metrics are up to date", () =>
   Effect.map(pages, (all) => {

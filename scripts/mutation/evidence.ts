@@ -6,8 +6,8 @@
  */
 import { existsSync, globSync, readFileSync, rmSync } from "node:fs"
 import { basename, dirname, join, relative, sep } from "node:path"
-import { type Area, areaOf, type Mutant } from "./mutants/Mutant.ts"
-import { runNode } from "./runNode.ts"
+import { type Area, areaOf, type Mutant } from "../mutants/Mutant.ts"
+import { runNode } from "../runners/runNode.ts"
 
 export interface Layer {
   readonly name: string

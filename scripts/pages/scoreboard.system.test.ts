@@ -1,11 +1,11 @@
 /** Tests the generated evidence and mutants pages. */
 import { assert, describe, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
-import * as Findings from "./findings.ts"
-import { mutants } from "./mutants/all.ts"
-import * as Scoreboard from "./scoreboard.ts"
+import { mutants } from "../mutants/all.ts"
+import * as Findings from "../mutation/findings.ts"
+import * as Scoreboard from "../scoreboard.ts"
 
-const root = new URL("../", import.meta.url)
+const root = new URL("../../", import.meta.url)
 const findings = Findings.read(new URL("docs/internals/scoreboard/mutants.json", root).pathname)
 
 describe("the evidence page", () => {

@@ -61,7 +61,9 @@ const wordsOf = (text: string): number => text.match(/\S+/g)?.length ?? 0
 
 const checkPage = (file: string, name: string, text: string): ReadonlyArray<Violation> => {
   const budget = taskPages[name] ?? referencePages[name]
-  if (budget === undefined) return [{ file, line: 1, message: "the page needs a word budget in scripts/guideRules.ts" }]
+  if (budget === undefined) {
+    return [{ file, line: 1, message: "the page needs a word budget in scripts/checks/guideRules.ts" }]
+  }
   const words = wordsOf(text)
   const found = words > budget ? [{ file, line: 1, message: `the page has ${words} words (maximum ${budget})` }] : []
   if (name in referencePages) return found

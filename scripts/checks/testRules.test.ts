@@ -1,8 +1,8 @@
 /** Tests the checks of `tidy` for test files. */
 import { assert, describe, it } from "@effect/vitest"
 import { existsSync } from "node:fs"
-import { tidy } from "./tidy.ts"
-import { sampledSearches } from "./tiers.ts"
+import { sampledSearches } from "../runners/tiers.ts"
+import { tidy } from "../tidy.ts"
 
 const violations = (files: Readonly<Record<string, string>>): ReadonlyArray<string> =>
   tidy(new Map(Object.entries(files))).map(({ file, line, message }) => `${file}:${line}: ${message.split(": ")[0]}`)
@@ -50,7 +50,7 @@ describe("a unit test", () => {
 
 it("each sampled search exists, and is checked like a unit test", () => {
   for (const file of sampledSearches) {
-    assert.isTrue(existsSync(new URL(`../${file}`, import.meta.url)), file)
+    assert.isTrue(existsSync(new URL(`../../${file}`, import.meta.url)), file)
     assert.include(violations({ [file]: `it.live("a", run)` }), `${file}:1: it.live is not allowed in a unit test`)
   }
 })

@@ -2,9 +2,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { globSync } from "node:fs"
 import { fileURLToPath } from "node:url"
-import * as Torture from "./torture.ts"
+import * as Torture from "../torture.ts"
 
-const root = fileURLToPath(new URL("../", import.meta.url))
+const root = fileURLToPath(new URL("../../", import.meta.url))
 const [walks] = Torture.tortures
 const job = { torture: walks ?? assert.fail("no torture suites are defined"), seed: 7 }
 

@@ -8,13 +8,13 @@ import { execFile } from "node:child_process"
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import { bundlePrograms } from "../test/bundle.ts"
-import { isServer, runServer } from "../test/guide/servers.ts"
-import { environment, isSuite, withFreePorts } from "../test/guide/snippets.ts"
-import { withoutRoutine } from "../test/printed.ts"
-import { linkStableDrizzle } from "./packages.ts"
+import { bundlePrograms } from "../../test/bundle.ts"
+import { isServer, runServer } from "../../test/guide/servers.ts"
+import { environment, isSuite, withFreePorts } from "../../test/guide/snippets.ts"
+import { withoutRoutine } from "../../test/printed.ts"
+import { linkStableDrizzle } from "../packaging/packages.ts"
 
-const root = new URL("../", import.meta.url)
+const root = new URL("../../", import.meta.url)
 // The examples run inside the project, so that their imports resolve to the workspace packages.
 const work = new URL("results/guide/", root)
 

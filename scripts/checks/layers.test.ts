@@ -1,6 +1,6 @@
 /** Tests the import rules. */
 import { assert, describe, it } from "@effect/vitest"
-import { layers } from "./layers.ts"
+import { layers } from "../layers.ts"
 import { stabilityOf } from "./stability.ts"
 
 const manifest = JSON.stringify({ dependencies: { "effect-raft": "*" }, peerDependencies: { effect: "*" } })

@@ -1,7 +1,7 @@
 /** Tests comment wrapping. */
 import { assert, describe, it } from "@effect/vitest"
+import * as Wrap from "../wrap.ts"
 import { parse } from "./syntax.ts"
-import * as Wrap from "./wrap.ts"
 
 const wrapped = (text: string): string => Wrap.wrap(parse("a.ts", text))
 const words = (count: number): string => Array.from({ length: count }, () => "word").join(" ")

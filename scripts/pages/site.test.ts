@@ -1,6 +1,6 @@
 /** Tests the check of the built site's links. */
 import { assert, it } from "@effect/vitest"
-import { deadLinks } from "../site/deadLinks.ts"
+import { deadLinks } from "../../site/deadLinks.ts"
 
 const deadOf = (...links: ReadonlyArray<string>): ReadonlyArray<string> =>
   deadLinks(

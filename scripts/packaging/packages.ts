@@ -27,7 +27,7 @@ export const linkPackage = (directory: string, name: string, target: string): vo
 
 /** The root's `drizzle-orm` is the release candidate, which the programs of earlier releases import. */
 export const linkStableDrizzle = (directory: string): void =>
-  linkPackage(directory, "drizzle-orm", join(import.meta.dirname, "../node_modules/drizzle-orm-stable"))
+  linkPackage(directory, "drizzle-orm", join(import.meta.dirname, "../../node_modules/drizzle-orm-stable"))
 
 /** Replaces the paths of sources with the paths of their build output. */
 const toBuild = (paths: object): object =>

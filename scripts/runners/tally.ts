@@ -50,7 +50,7 @@ export const withFailure = (results: ReadonlyArray<Result>, name: string, error?
 
 export const failUnexpectedSkip = (result: Result): Result =>
   result.outcome === "skipped" && !expectedSkips.some((pattern) => pattern.test(result.name))
-    ? { name: `${result.name} (skipped, but not listed in scripts/tally.ts)`, outcome: "failed" }
+    ? { name: `${result.name} (skipped, but not listed in scripts/runners/tally.ts)`, outcome: "failed" }
     : result
 
 const maxErrorLength = 500

@@ -2,11 +2,11 @@ import { assert, it, onTestFinished } from "@effect/vitest"
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { commitsOf, figuresIn } from "../scoreboard.ts"
 import { current, git, of, parse } from "./measuredCommit.ts"
-import { commitsOf, figuresIn } from "./scoreboard.ts"
 
 it("every recorded figure names a commit of this history, with that commit's time", () => {
-  const root = join(import.meta.dirname, "..")
+  const root = join(import.meta.dirname, "../..")
   const isShallow = git(root, "rev-parse", "--is-shallow-repository") === "true"
   for (const [name, commits] of Object.entries(commitsOf(figuresIn(join(root, "docs/internals/scoreboard"))))) {
     assert.isNotEmpty(commits, name)

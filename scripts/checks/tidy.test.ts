@@ -1,6 +1,6 @@
 /** Tests the project-specific lint checks. */
 import { assert, describe, it } from "@effect/vitest"
-import { tidy } from "./tidy.ts"
+import { tidy } from "../tidy.ts"
 
 const violations = (files: Readonly<Record<string, string>>): ReadonlyArray<string> =>
   tidy(new Map(Object.entries(files))).map(({ file, line, message }) => `${file}:${line}: ${message}`)
@@ -57,7 +57,7 @@ describe("tidy", () => {
       }),
       [
         "docs/guide/reads.md:1: the page has 376 words (maximum 375)",
-        "docs/guide/new.md:1: the page needs a word budget in scripts/guideRules.ts"
+        "docs/guide/new.md:1: the page needs a word budget in scripts/checks/guideRules.ts"
       ]
     )
   })

@@ -1,11 +1,11 @@
 /** Tests the generation and execution of removal mutants. */
 import { assert, describe, it } from "@effect/vitest"
 import { join } from "node:path"
-import { readDiff } from "./mutants/changed.ts"
-import { removalsOf } from "./mutants/removals.ts"
-import { search } from "./mutants/search.ts"
-import { type Switches, withSwitches } from "./mutants/switches.ts"
-import { parse } from "./syntax.ts"
+import { parse } from "../checks/syntax.ts"
+import { readDiff } from "../mutants/changed.ts"
+import { removalsOf } from "../mutants/removals.ts"
+import { search } from "../mutants/search.ts"
+import { type Switches, withSwitches } from "../mutants/switches.ts"
 
 const whatFails = (text: string): ReadonlyArray<string> => removalsOf(parse("a.ts", text)).map(({ what }) => what)
 
@@ -124,7 +124,7 @@ it("the search reports a mutant as killed if a test fails", async () => {
   const file = "packages/raft/src/internal/observability/warnings/unreachableMembers.ts"
   const wanted = ["when `!isLeader(state)` is always true"]
 
-  const outcome = await search(join(import.meta.dirname, ".."), [file], {
+  const outcome = await search(join(import.meta.dirname, "../.."), [file], {
     isWanted: ({ what }) => wanted.includes(what),
     minutes: 5,
     onProgress: () => {}
