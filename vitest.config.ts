@@ -24,7 +24,7 @@ const filesOf = (tier: Tier): Array<string> => [
 export default defineConfig({
   test: {
     projects: tiers.map((name) => ({ extends: true, test: { name, include: filesOf(name) } })),
-    setupFiles: ["test/seedMathRandom.ts"],
+    setupFiles: ["test/fixtures/seedMathRandom.ts"],
     // Use processes, not threads: a test may change the working directory, or hang and have to be killed.
     pool: "forks",
     // Loading Effect takes longer than running most test files. Isolation is unnecessary, because the packages have no
@@ -39,7 +39,7 @@ export default defineConfig({
     env: {
       // Tests start hundreds of Node.js processes from mostly the same sources. The cache halves their startup time.
       NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/node", import.meta.url)),
-      // Bundles older than this timestamp are rebuilt: see `test/programs.ts`.
+      // Bundles older than this timestamp are rebuilt: see `test/fixtures/programs.ts`.
       RUN_BEGAN: `${Date.now()}`
     }
   }

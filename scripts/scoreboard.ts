@@ -18,7 +18,7 @@ import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wri
 import { tmpdir } from "node:os"
 import { join, relative, sep } from "node:path"
 import { fileURLToPath } from "node:url"
-import { add, type Counts } from "../test/TestCounts.ts"
+import { add, type Counts } from "../test/fixtures/TestCounts.ts"
 import * as Findings from "./mutation/findings.ts"
 import * as MeasuredCommit from "./pages/measuredCommit.ts"
 import type { Tally } from "./torture.ts"

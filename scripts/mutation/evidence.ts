@@ -133,7 +133,7 @@ export const layers: ReadonlyArray<Layer> = [
   {
     name: "wholenode",
     description: "deterministic simulation of the real storage, driver and wire format",
-    files: ["test/wholenode*.test.ts"],
+    files: ["test/wholenode/*.test.ts"],
     areas: ["engine", "driver", "storage", "transport"]
   },
   {
@@ -145,7 +145,7 @@ export const layers: ReadonlyArray<Layer> = [
   {
     name: "processes",
     description: "real processes",
-    files: ["test/!(browser*|toolchain*|wholenode*).test.ts"],
+    files: ["test/{faults,operations,realms,signals}/*.test.ts", "test/runtimes/{interpreted,runtimes}.*.test.ts"],
     areas: ["engine", "driver", "storage", "transport"],
     limit: 900
   }

@@ -8,10 +8,10 @@ import { execFile } from "node:child_process"
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import { bundlePrograms } from "../../test/bundle.ts"
+import { bundlePrograms } from "../../test/fixtures/bundle.ts"
+import { withoutRoutine } from "../../test/fixtures/printed.ts"
 import { isServer, runServer } from "../../test/guide/servers.ts"
 import { environment, isSuite, withFreePorts } from "../../test/guide/snippets.ts"
-import { withoutRoutine } from "../../test/printed.ts"
 import { linkStableDrizzle } from "../packaging/packages.ts"
 
 const root = new URL("../../", import.meta.url)

@@ -19,5 +19,5 @@ export const sampledSearches: ReadonlyArray<string> = [
   "packages/sql/test/internal/sqlite/database/database.workloads.search.test.ts",
   "packages/storage/test/internal/wal/logRecovery.fuzz.search.test.ts",
   "packages/stores/test/faults.search.test.ts",
-  "test/wholenode.search.test.ts"
+  "test/wholenode/wholenode.search.test.ts"
 ]

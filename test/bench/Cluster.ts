@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import { type RunningSubject, timeout } from "./Bursts.ts"
 import * as Program from "./Program.ts"
 

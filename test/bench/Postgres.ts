@@ -5,7 +5,7 @@ import { chmodSync, existsSync, globSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import * as Program from "./Program.ts"
 
 /** Debian does not put the server on the PATH. */

@@ -9,10 +9,10 @@ import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFi
 import { basename, join } from "node:path"
 import { promisify } from "node:util"
 import { linkStableDrizzle } from "../../scripts/packaging/packages.ts"
-import { bundlePrograms } from "../bundle.ts"
+import { bundlePrograms } from "../fixtures/bundle.ts"
+import { withoutRoutine } from "../fixtures/printed.ts"
 import { isServer, runServer } from "../guide/servers.ts"
 import { environment, isSuite, withFreePorts, withoutRaces } from "../guide/snippets.ts"
-import { withoutRoutine } from "../printed.ts"
 import { releases, results, root, tsc, unpack } from "../released/Release.ts"
 import { compilerOptions, installBundled } from "./CurrentPackages.ts"
 

@@ -8,9 +8,9 @@ import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { promisify } from "node:util"
 import { onTestFinished, vi } from "vitest"
-import { busyMachine } from "../busyMachine.ts"
-import { freePorts } from "../freePorts.ts"
-import { programOf } from "../programs.ts"
+import { busyMachine } from "../fixtures/busyMachine.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
+import { programOf } from "../fixtures/programs.ts"
 import { results } from "../released/Release.ts"
 
 /** `price` is in the handler's source, and `fee` is a constant. Each of the `fields` counts the orders. */

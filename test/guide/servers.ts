@@ -4,7 +4,7 @@ import { Effect, type Scope } from "effect"
 import { spawn } from "node:child_process"
 import { mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import { environment, withFreePorts } from "./snippets.ts"
 
 export const isServer = (program: string): boolean => program.includes("NodeRuntime.runMain")

@@ -1,6 +1,6 @@
 /** Prepares the programs of the current and the released guides to run on a busy machine. */
 import { Effect } from "effect"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 
 /** The environment without Vitest's variables, so that a program runs as it does for a reader. */
 export const environment = Object.fromEntries(

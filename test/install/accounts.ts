@@ -5,7 +5,7 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { cpSync } from "node:fs"
 import { join } from "node:path"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import { root } from "../released/Release.ts"
 
 export const runAccounts = Effect.fnUntraced(function*(cwd: string, variables: NodeJS.ProcessEnv) {

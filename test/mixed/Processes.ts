@@ -5,7 +5,7 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
-import { programOf } from "../programs.ts"
+import { programOf } from "../fixtures/programs.ts"
 import type { Settings, Tasks } from "./Member.ts"
 
 export const start = Effect.fnUntraced(function*(settings: Settings) {

@@ -13,7 +13,7 @@ import { linkSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs
 import { join } from "node:path"
 import * as AuditLog from "../../examples/audit/src/AuditLog.ts"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import { leaderOf, type Member, start, until } from "./Processes.ts"
 import { Counter, state, withoutSql, withSql, writes } from "./Services.ts"
 

@@ -8,9 +8,9 @@ import { spawn, spawnSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { busyMachine } from "../busyMachine.ts"
-import { freePorts } from "../freePorts.ts"
-import { KvCluster } from "../KvCluster.ts"
+import { busyMachine } from "../fixtures/busyMachine.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
+import { KvCluster } from "../fixtures/KvCluster.ts"
 import { printed } from "./allMetrics.ts"
 
 const docs = join(import.meta.dirname, "../../docs")

@@ -6,7 +6,7 @@ import { stripTypeScriptTypes } from "node:module"
 import { join } from "node:path"
 import { manifestOf } from "../../scripts/packaging/packages.ts"
 import { installBundled } from "../compatible/CurrentPackages.ts"
-import { programOf, sources } from "../programs.ts"
+import { programOf, sources } from "../fixtures/programs.ts"
 import { latest, releases, results, unpack } from "../released/Release.ts"
 
 export interface Library {

@@ -2,7 +2,7 @@
  * Sends requests at a fixed rate during events, and checks for lost and doubled writes and repeated jobs after each.
  */
 import { Effect, Fiber, FiberSet, Schedule, Schema, type Scope } from "effect"
-import * as ProcessTree from "../ProcessTree.ts"
+import * as ProcessTree from "../fixtures/ProcessTree.ts"
 import { until } from "./Balancer.ts"
 import type { Cluster } from "./Cluster.ts"
 import { faultsOf, type Row, stallsOf } from "./Report.ts"

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
-import { busyMachine } from "../busyMachine.ts"
+import { busyMachine } from "../fixtures/busyMachine.ts"
 import { results } from "../released/Release.ts"
 import { until } from "./Balancer.ts"
 import * as Events from "./Events.ts"

@@ -3,7 +3,7 @@ import { assert, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import * as Application from "./Application.ts"
 import * as Recipes from "./Recipes.ts"
 

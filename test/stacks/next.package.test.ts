@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { cpSync } from "node:fs"
 import { join } from "node:path"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import * as Application from "./Application.ts"
 import * as Recipes from "./Recipes.ts"
 

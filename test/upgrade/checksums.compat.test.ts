@@ -10,7 +10,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { join } from "node:path"
 import { effectRaft } from "../../packages/cli/test/Directory.ts"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import { copyPrograms } from "../released/Release.ts"
 import { node, nodeVersions } from "../runtimes/binaries.ts"
 import { type Settings, start } from "./ChecksumNode.ts"

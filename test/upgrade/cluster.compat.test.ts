@@ -2,11 +2,11 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
-import { bundlePrograms } from "../bundle.ts"
-import { KvCluster } from "../KvCluster.ts"
-import * as Leadership from "../Leadership.ts"
+import { bundlePrograms } from "../fixtures/bundle.ts"
+import { KvCluster } from "../fixtures/KvCluster.ts"
+import * as Leadership from "../fixtures/Leadership.ts"
+import * as Workload from "../fixtures/Workload.ts"
 import { results, unpack } from "../released/Release.ts"
-import * as Workload from "../Workload.ts"
 
 const bundles = join(results, "upgrade", "cluster")
 await bundlePrograms({ kv: join(unpack("8e6ccef"), "examples/kv/main.ts") }, bundles)

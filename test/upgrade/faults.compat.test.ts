@@ -4,8 +4,8 @@
  */
 import { it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
-import { KvCluster } from "../KvCluster.ts"
-import * as Leadership from "../Leadership.ts"
+import { KvCluster } from "../fixtures/KvCluster.ts"
+import * as Leadership from "../fixtures/Leadership.ts"
 import { releases } from "../released/Release.ts"
 import { SeededRandom } from "../wholenode/SeededRandom.ts"
 import * as Mixed from "./MixedClients.ts"

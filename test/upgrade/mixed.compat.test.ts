@@ -1,8 +1,8 @@
 /** Tests a cluster that mixes two released versions and the current version, with remote clients of all three. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
-import { KvCluster } from "../KvCluster.ts"
-import * as Leadership from "../Leadership.ts"
+import { KvCluster } from "../fixtures/KvCluster.ts"
+import * as Leadership from "../fixtures/Leadership.ts"
 import * as Mixed from "./MixedClients.ts"
 
 const first = await Mixed.load("651e3a0")

@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import { hash } from "node:crypto"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import { unpack } from "../released/Release.ts"
 import * as ShopCluster from "./ShopCluster.ts"
 

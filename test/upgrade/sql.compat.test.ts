@@ -7,7 +7,7 @@ import { cpSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import { copyPrograms, type releases } from "../released/Release.ts"
 import * as Current from "./SqlNode.ts"
 

@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url"
 import { effectRaft } from "../../packages/cli/test/Directory.ts"
 import { contentOf } from "../../packages/sql/test/plainFiles.ts"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import { copyPrograms } from "../released/Release.ts"
 import type * as Current from "./SqlNode.ts"
 

@@ -10,7 +10,7 @@ import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import * as Large from "../../packages/sql/test/internal/member/divergence/largeDatabase.ts"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import { copyPrograms } from "../released/Release.ts"
 import * as Current from "./SqlNode.ts"
 

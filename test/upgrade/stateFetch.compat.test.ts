@@ -3,7 +3,7 @@ import { Effect, Logger, Schedule } from "effect"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
-import { freePorts } from "../freePorts.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
 import { copyPrograms } from "../released/Release.ts"
 import * as Current from "./PartsNode.ts"
 

@@ -5,8 +5,8 @@ import { cpSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
-import { freePorts } from "../../../test/freePorts.ts"
-import { programOf } from "../../../test/programs.ts"
+import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import { programOf } from "../../../test/fixtures/programs.ts"
 import { copyPrograms, unpack } from "../../../test/released/Release.ts"
 
 const program = programOf("accounts")

@@ -10,7 +10,7 @@ import { type Transport } from "effect-raft/Transport"
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { freePorts } from "../../../test/freePorts.ts"
+import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { Counter } from "../src/Counter.ts"
 
 interface Member {

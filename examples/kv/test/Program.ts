@@ -5,7 +5,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { programOf, sources } from "../../../test/programs.ts"
+import { programOf, sources } from "../../../test/fixtures/programs.ts"
 
 const main = programOf("kv")
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { freePorts } from "../../../test/freePorts.ts"
+import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { browser, visit } from "./Browser.ts"
 import { request, requestJson, until } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"

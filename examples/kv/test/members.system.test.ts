@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { join } from "node:path"
-import { freePorts } from "../../../test/freePorts.ts"
+import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { request, requestJson, until } from "./Client.ts"
 import * as Program from "./Program.ts"
 

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { execFile } from "node:child_process"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import { freePorts } from "../../../test/freePorts.ts"
+import { freePorts } from "../../../test/fixtures/freePorts.ts"
 
 describe("orders", () => {
   it.live("are charged once and sent, even if the runner that charged them is killed", () =>

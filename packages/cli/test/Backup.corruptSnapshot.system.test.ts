@@ -4,7 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
 import { Raft, RaftConfig, Replicated } from "effect-raft"
 import { readFileSync, writeFileSync } from "node:fs"
-import { busyMachine } from "../../../test/busyMachine.ts"
+import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { filesOf } from "./Directory.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 

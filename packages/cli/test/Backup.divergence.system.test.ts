@@ -8,7 +8,7 @@ import { Storage } from "effect-raft/Storage"
 import { TestConsole } from "effect/testing"
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { busyMachine } from "../../../test/busyMachine.ts"
+import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { effectRaft, fill, temporary } from "./Directory.ts"
 
 class Sum extends Replicated.Service<Sum>()("test/Sum", {

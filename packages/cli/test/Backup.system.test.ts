@@ -6,7 +6,7 @@ import { execFileSync, spawn } from "node:child_process"
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import { join } from "node:path"
-import { programOf } from "../../../test/programs.ts"
+import { programOf } from "../../../test/fixtures/programs.ts"
 import { corrupt, effectRaft, fill, temporary } from "./Directory.ts"
 
 const ids = ["n1", "n2", "n3"]

@@ -6,7 +6,7 @@ import { Context, Effect, Layer, Logger } from "effect"
 import { RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
-import { busyMachine } from "../../../test/busyMachine.ts"
+import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 
 /** Creates a stopped cluster whose last write is missing from the logs of n1 and n3. */

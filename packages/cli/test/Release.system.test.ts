@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { programOf } from "../../../test/programs.ts"
+import { programOf } from "../../../test/fixtures/programs.ts"
 import * as CopyRelease from "../src/internal/release/copyRelease.ts"
 import { temporary } from "./Directory.ts"
 

@@ -9,7 +9,7 @@ import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { TestConsole } from "effect/testing"
 import { join } from "node:path"
-import { busyMachine } from "../../../test/busyMachine.ts"
+import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import * as Connect from "../src/internal/connection/connect.ts"
 import { effectRaft, temporary } from "./Directory.ts"
 

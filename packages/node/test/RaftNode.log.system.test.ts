@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { format } from "node:util"
-import { busyMachine } from "../../../test/busyMachine.ts"
-import { freePorts } from "../../../test/freePorts.ts"
+import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
+import { freePorts } from "../../../test/fixtures/freePorts.ts"
 
 const root = mkdtempSync(join(tmpdir(), "node-log-"))
 afterAll(() => rmSync(root, { recursive: true }))

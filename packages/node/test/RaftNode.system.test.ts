@@ -11,8 +11,8 @@ import { SqlClient } from "effect/sql"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { busyMachine } from "../../../test/busyMachine.ts"
-import { freePorts } from "../../../test/freePorts.ts"
+import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
+import { freePorts } from "../../../test/fixtures/freePorts.ts"
 
 const temporary = Effect.acquireRelease(
   Effect.sync(() => mkdtempSync(join(tmpdir(), "node-"))),

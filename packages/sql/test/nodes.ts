@@ -5,7 +5,7 @@ import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { join } from "node:path"
-import { busyMachine } from "../../../test/busyMachine.ts"
+import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { memberLayer } from "./memberLayer.ts"
 
 export const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))

@@ -5,7 +5,7 @@ import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { SqlClient, type SqlError } from "effect/sql"
 import { join } from "node:path"
-import { busyMachine } from "../../../test/busyMachine.ts"
+import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { memberLayer } from "./memberLayer.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 

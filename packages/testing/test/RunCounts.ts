@@ -1,7 +1,7 @@
 /** Coverage counts of whole-cluster tests, for `docs/evidence.md`. */
 import type * as TestCluster from "@effect-raft/testing/TestCluster"
 import type { TaskMeta } from "vitest"
-import { add } from "../../../test/TestCounts.ts"
+import { add } from "../../../test/fixtures/TestCounts.ts"
 
 type Run = Pick<TestCluster.Report<unknown, unknown>, "faults" | "operations">
 

@@ -1,7 +1,7 @@
 /** What a cluster costs when it is far from its limit: per request at a fixed rate, while idle, and to start. */
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import * as ProcessTree from "../../ProcessTree.ts"
+import * as ProcessTree from "../../fixtures/ProcessTree.ts"
 import type * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
 import * as CpuTime from "../CpuTime.ts"

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { RaftConfig } from "effect-raft"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import { freePorts } from "../../freePorts.ts"
+import { freePorts } from "../../fixtures/freePorts.ts"
 import * as Cluster from "../Cluster.ts"
 import { node } from "../Program.ts"
 import { ours } from "../Statistics.ts"
@@ -95,7 +95,7 @@ const run = async ({ rows, signal, workload }: Scenario, options: Options): Prom
 
 const measure = async (options: Options): Promise<Measured> => {
   // Every fault restarts a node, and loading its sources would take most of the run.
-  const { bundlePrograms } = await import("../../bundle.ts")
+  const { bundlePrograms } = await import("../../fixtures/bundle.ts")
   await bundlePrograms({ failover: source }, bundles)
   const measured: Array<Measured[number]> = []
   for (const scenario of scenarios) measured.push(...await run(scenario, options))

@@ -1,7 +1,7 @@
 /** The example key-value store over HTTP, compared with a server that responds immediately. */
 import { Effect } from "effect"
 import { join } from "node:path"
-import { KvCluster } from "../../KvCluster.ts"
+import { KvCluster } from "../../fixtures/KvCluster.ts"
 import * as HttpLoad from "../HttpLoad.ts"
 import * as Program from "../Program.ts"
 import { ours } from "../Statistics.ts"

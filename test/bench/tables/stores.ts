@@ -1,7 +1,7 @@
 /** Effect Cluster and its workflows on the Raft stores, compared with PostgreSQL. */
 import { Effect } from "effect"
 import { join } from "node:path"
-import { freePorts } from "../../freePorts.ts"
+import { freePorts } from "../../fixtures/freePorts.ts"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
 import * as Postgres from "../Postgres.ts"

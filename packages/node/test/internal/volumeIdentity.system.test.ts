@@ -7,8 +7,8 @@ import { Locks, Raft, RaftConfig } from "effect-raft"
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { busyMachine } from "../../../../test/busyMachine.ts"
-import { freePorts } from "../../../../test/freePorts.ts"
+import { busyMachine } from "../../../../test/fixtures/busyMachine.ts"
+import { freePorts } from "../../../../test/fixtures/freePorts.ts"
 
 type List = "RAFT_PEERS" | "RAFT_MEMBERS" | "no list"
 type Settings = Record<string, string>

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Console, Effect, Fiber } from "effect"
 import { spawnSync } from "node:child_process"
 import { existsSync, openSync } from "node:fs"
-import { programOf } from "../../../../../test/programs.ts"
+import { programOf } from "../../../../../test/fixtures/programs.ts"
 import * as Output from "../../../src/internal/terminal/output.ts"
 
 const main = programOf("effect-raft")

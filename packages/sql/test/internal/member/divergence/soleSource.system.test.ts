@@ -7,7 +7,7 @@ import { SqlClient } from "effect/sql"
 import { readdirSync, renameSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { busyMachine } from "../../../../../../test/busyMachine.ts"
+import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
 import { memberLayer } from "../../../memberLayer.ts"
 import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 

@@ -6,7 +6,7 @@ import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { cpSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { busyMachine } from "../../../../../../test/busyMachine.ts"
+import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
 import { memberLayer } from "../../../memberLayer.ts"
 import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 

@@ -1,7 +1,7 @@
 /** Random workloads on three databases: see `ThreeDatabases`. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { add } from "../../../../../../test/TestCounts.ts"
+import { add } from "../../../../../../test/fixtures/TestCounts.ts"
 import * as Seeds from "../../../../../raft/test/Seeds.ts"
 import type { Request } from "../../../../src/internal/statements/protocol/statement.ts"
 import { dumpOfFile } from "../../../dump.ts"

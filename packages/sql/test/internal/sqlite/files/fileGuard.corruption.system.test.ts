@@ -7,7 +7,7 @@ import { Locks, MemoryNetwork, Raft, RaftConfig, Replicated } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import * as fs from "node:fs"
 import { join } from "node:path"
-import { busyMachine } from "../../../../../../test/busyMachine.ts"
+import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
 import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 import { corruptLeaf, createDocs, hideRow } from "./corruption.ts"
 

@@ -1,0 +1,80 @@
+/** Tests membership changes under load, with real processes. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Schedule } from "effect"
+import { KvCluster } from "../fixtures/KvCluster.ts"
+import * as Workload from "../fixtures/Workload.ts"
+
+const ids = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"]
+
+/** Retries `attempt` for 30 seconds. A failure includes the leader's explanation and the output of all nodes. */
+const eventually = <E>(cluster: KvCluster, goal: string, attempt: Effect.Effect<unknown, E>) =>
+  attempt.pipe(
+    Effect.retry(Schedule.upTo(Schedule.spaced("50 millis"), { duration: "30 seconds" })),
+    Effect.catch(Effect.fnUntraced(function*(cause) {
+      const { body } = yield* cluster.atLeader("/admin/explain", "GET")
+      return yield* Effect.die(new Error(`expected ${goal}\n${body}\n${cluster.stderr.join("")}`, { cause }))
+    }))
+  )
+
+/** Starts a node and makes it a voter. */
+const add = Effect.fnUntraced(function*(cluster: KvCluster, id: string) {
+  yield* cluster.start(id)
+  const body = JSON.stringify({ id, address: cluster.nodeOf(id).raft, role: "voter" })
+  // The change is idempotent. Status 409 means that the previous change or an election is still in progress.
+  const request = cluster.leader.pipe(
+    Effect.flatMap(({ http }) => cluster.request(http, "/admin/members", { method: "POST", body })),
+    Effect.filterOrFail(({ status }) => status === 200, (response) => response)
+  )
+  yield* eventually(cluster, `${id} to be added`, request)
+  yield* eventually(cluster, `${id} to vote`, Effect.filterOrFail(voters(cluster), (all) => all.includes(id)))
+})
+
+/** Removes a node, whatever its role, and stops it. */
+const remove = Effect.fnUntraced(function*(cluster: KvCluster, id: string) {
+  yield* cluster.atLeader(`/admin/members/${id}`, "DELETE")
+  yield* eventually(cluster, `${id} to leave`, Effect.filterOrFail(membersOf(cluster), (all) => !all.includes(id)))
+  yield* cluster.stop(id, "SIGTERM")
+})
+
+const statusOfLeader = (cluster: KvCluster) =>
+  Effect.retry(Effect.flatMap(cluster.leader, ({ id }) => cluster.status(id)), { times: 100 })
+
+const membersOf = (cluster: KvCluster) =>
+  Effect.map(statusOfLeader(cluster), ({ members }) => members.map(({ id }) => id))
+
+const voters = (cluster: KvCluster) =>
+  Effect.map(statusOfLeader(cluster), ({ members }) => members.flatMap(({ id, role }) => role === "voter" ? [id] : []))
+
+it.live(
+  "a cluster grows to five nodes, replaces members and shrinks to three under load",
+  () =>
+    Effect.gen(function*() {
+      const cluster = yield* KvCluster.of(ids, ["n1"])
+      yield* cluster.start("n1")
+      const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c", "d"])
+      const more = Workload.progress(clients, 30)
+
+      for (const id of ["n2", "n3"]) yield* Effect.andThen(add(cluster, id), more)
+      assert.deepStrictEqual(yield* voters(cluster), ["n1", "n2", "n3"])
+      for (const id of ["n4", "n5"]) yield* Effect.andThen(add(cluster, id), more)
+      // Replace each of the first three nodes, including the leader.
+      for (const [gone, next] of [["n1", "n6"], ["n2", "n7"], ["n3", "n8"]] as const) {
+        yield* add(cluster, next)
+        yield* remove(cluster, gone)
+        yield* more
+      }
+      assert.deepStrictEqual(yield* voters(cluster), ["n4", "n5", "n6", "n7", "n8"])
+      for (const id of ["n4", "n6"]) yield* Effect.andThen(remove(cluster, id), more)
+      assert.deepStrictEqual(yield* voters(cluster), ["n5", "n7", "n8"])
+
+      // Make each node the leader at least once.
+      for (let round = 0; round < 4; round++) {
+        const to = ["n5", "n7", "n8"][round % 3]
+        yield* cluster.atLeader("/admin/transfer", "POST", { to })
+        yield* Workload.progress(clients, 20)
+      }
+      yield* stopClients
+
+      yield* Workload.assertConsistent(clients)
+    }).pipe(Effect.scoped)
+)

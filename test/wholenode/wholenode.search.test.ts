@@ -1,0 +1,44 @@
+/**
+ * Deterministic simulation of whole nodes with the real driver, file storage and wire format, under power loss, stalls
+ * and clock drift. `pnpm simulate` runs more seeds.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import * as Seeds from "../../packages/raft/test/Seeds.ts"
+import * as Plan from "./Plan.ts"
+import { isViolation, type Report, run } from "./Run.ts"
+import { shrink } from "./Shrink.ts"
+
+const cache = new Map<number, Report>()
+
+/** The run of correct nodes with this seed, cached because several tests use it. */
+const correctRun = (seed: number): Report => {
+  const report = cache.get(seed) ?? run(Plan.draw(seed))
+  cache.set(seed, report)
+  return report
+}
+
+/** Describes a failed run, with the smallest plan that still fails. */
+const describeFailure = (report: Report): string => {
+  const smallest = shrink(report, 40)
+  return `${report.why}\n\nshrunk plan, for pnpm simulate --plan:\n\n${Plan.print(smallest.plan)}\n\n${smallest.why}`
+}
+
+describe("whole nodes under injected faults", () => {
+  it.each([Seeds.several(20, 20)])("stay safe and recover, seeds %i to …", (...group) => {
+    for (const seed of group) {
+      const report = correctRun(seed)
+      if (isViolation(report)) assert.fail(`seed ${seed}: ${report.verdict}: ${describeFailure(report)}`)
+    }
+  })
+
+  it("produce an identical trace from a seed and from its printed plan", () => {
+    const reports = [Seeds.first, Seeds.first + 1].map(correctRun)
+    for (const report of reports) {
+      const again = run(Plan.parse(Plan.print(report.plan)))
+      assert.isAbove(report.trace.length, 10)
+      assert.strictEqual(again.trace.join("\n"), report.trace.join("\n"))
+      assert.strictEqual(again.fingerprint, report.fingerprint)
+    }
+    assert.notStrictEqual(reports[0]?.fingerprint, reports[1]?.fingerprint)
+  })
+})
