@@ -7,11 +7,15 @@ import type { Module } from "./syntax.ts"
 
 type Modules = ReadonlyMap<string, Module>
 
-/** Finds the tests of a package whose folder has no counterpart in `src`. */
+/**
+ * Finds the tests of a package whose folder has no counterpart in `src`, which is a folder or a module of that name.
+ * The test of a fixture is next to the fixture.
+ */
 export const misplacedTests = (files: ReadonlyArray<string>): ReadonlyArray<Violation> =>
   files.filter((file) => /^packages\/[^/]+\/test\/.+\/.+\.test\.ts$/.test(file)).flatMap((file) => {
     const folder = dirname(file).replace("/test/", "/src/")
-    if (files.some((source) => source.startsWith(`${folder}/`))) return []
+    if (files.some((source) => source.startsWith(`${folder}/`) || source === `${folder}.ts`)) return []
+    if (files.includes(file.replace(/\.test\.ts$/, ".ts"))) return []
     return [{ file, line: 1, message: `${folder} does not exist: move the test to the folder of its module` }]
   })
 
@@ -25,7 +29,7 @@ const systemFunctions = ["setTimeout", "setInterval", "fetch"]
 const declaration = /^(it|test|describe)\b/
 
 /** This fixture sleeps only to pause virtual time during file I/O, so no result depends on how long it sleeps. */
-const virtualTime = "packages/raft/test/VirtualTime.ts"
+const virtualTime = "packages/raft/test/fixtures/VirtualTime.ts"
 
 /** Finds real time, sockets, processes and timeouts in what `pnpm test` runs, including the fixtures it imports. */
 export const nondeterministicUnitTests = (modules: Modules): ReadonlyArray<Violation> => {

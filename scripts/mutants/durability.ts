@@ -16,7 +16,7 @@ export const durability: ReadonlyArray<Row> = [
     replace: `onPersisted(write)
     const written = `,
     removes: "reports a write as durable only after storage confirms it",
-    test: "packages/raft/test/Raft.messageDurability.test.ts"
+    test: "packages/raft/test/Raft/Raft.messageDurability.test.ts"
   },
   {
     name: "written-again-after-a-failure",

@@ -85,6 +85,6 @@ export const exactlyOnce: ReadonlyArray<Row> = [
     find: "Math.max(0, own - silence - this.lastAt)",
     replace: "Math.max(0, own - this.lastAt)",
     removes: "excludes leaderless periods from cluster time, so that no lease expires early",
-    test: "packages/raft/test/Locks.test.ts"
+    test: "packages/raft/test/Locks/Locks.test.ts"
   }
 ]

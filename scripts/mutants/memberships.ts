@@ -101,6 +101,6 @@ export const memberships: ReadonlyArray<Row> = [
     find: "isWitness(to) ? Entries.withhold(entries) : entries",
     replace: "entries",
     removes: "withholds command payloads from a witness",
-    test: "packages/raft/test/Raft.disks.search.test.ts"
+    test: "packages/raft/test/Raft/Raft.disks.search.test.ts"
   }
 ]

@@ -55,15 +55,15 @@ export const layers: ReadonlyArray<Layer> = [
   {
     name: "nodes",
     description: "whole nodes in memory",
-    files: ["packages/raft/test/Raft.*test.ts"],
+    files: ["packages/raft/test/Raft/*.test.ts"],
     areas: ["engine", "driver"]
   },
   {
     name: "services",
     description: "typed services, sessions, watches, clients and other tests on in-memory nodes",
     files: [
-      "packages/raft/test/!(Raft|Raft.*|Memory*|scripts|simulation*).test.ts",
-      "packages/raft/test/{internal,shared}/**/*.test.ts"
+      "packages/raft/test/!(Memory*|scripts|simulation*).test.ts",
+      "packages/raft/test/!(Raft|engine)/**/*.test.ts"
     ],
     areas: ["driver"]
   },

@@ -10,7 +10,7 @@ import type { StateMachine } from "effect-raft/StateMachine"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { inspect } from "node:util"
-import * as Seeds from "../../packages/raft/test/Seeds.ts"
+import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import { releases, unpack } from "../released/Release.ts"
 import { randomOf, schemaOf, valueOf } from "./RandomStates.ts"
 

@@ -4,7 +4,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
-import * as Seeds from "../../packages/raft/test/Seeds.ts"
+import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import { edits } from "./edits.ts"
 import { rollOut } from "./rollout.ts"
 

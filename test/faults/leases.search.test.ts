@@ -3,8 +3,8 @@ import * as Nemesis from "@effect-raft/testing/Nemesis"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Layer, Option, Random } from "effect"
-import { Locks } from "../../packages/raft/test/Locks.ts"
-import * as Seeds from "../../packages/raft/test/Seeds.ts"
+import { Locks } from "../../packages/raft/test/fixtures/Locks.ts"
+import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import { SkewedClock } from "../../packages/testing/src/internal/simulation/skewedClock.ts"
 
 /** A lock granted to a client. Both timestamps are in true time, which no node can observe. */

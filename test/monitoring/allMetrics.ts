@@ -4,8 +4,8 @@ import { Effect, Metric } from "effect"
 import { TestClock } from "effect/testing"
 import { exportGauges } from "../../packages/raft/src/internal/work/workGauges.ts"
 import { recordRun } from "../../packages/raft/src/internal/work/workMetrics.ts"
+import * as TestNodes from "../../packages/raft/test/clusters/TestNodes.ts"
 import * as MixedCluster from "../../packages/raft/test/internal/parts/MixedCluster.ts"
-import * as TestNodes from "../../packages/raft/test/TestNodes.ts"
 import { startMember } from "../../packages/sql/test/singleMember.ts"
 
 /** The metrics output of a cluster that is set up to export every metric. */

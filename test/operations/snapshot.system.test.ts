@@ -13,7 +13,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { crc32 } from "node:zlib"
-import { collectGarbage } from "../../packages/raft/test/collectGarbage.ts"
+import { collectGarbage } from "../../packages/raft/test/fixtures/collectGarbage.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 
 const mebibyte = 1024 * 1024

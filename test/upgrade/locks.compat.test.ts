@@ -7,7 +7,7 @@ import * as Locks from "effect-raft/Locks"
 import type * as Replicated from "effect-raft/Replicated"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
-import * as Seeds from "../../packages/raft/test/Seeds.ts"
+import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import * as RunCounts from "../../packages/testing/test/RunCounts.ts"
 import { releases, unpack } from "../released/Release.ts"
 

@@ -10,7 +10,7 @@ import type * as Replicated from "effect-raft/Replicated"
 import { KeyValueStore, PersistedQueue } from "effect/persistence"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
-import * as Seeds from "../../packages/raft/test/Seeds.ts"
+import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import * as RunCounts from "../../packages/testing/test/RunCounts.ts"
 import { releases, unpack } from "../released/Release.ts"
 

@@ -6,7 +6,7 @@ import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
-import { node as follower } from "./Nodes.ts"
+import { node as follower } from "./fixtures/Nodes.ts"
 
 class Notes extends Replicated.Service<Notes>()("test/Notes", {
   state: Schema.String,

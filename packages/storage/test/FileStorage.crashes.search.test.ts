@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import * as Seeds from "../../raft/test/Seeds.ts"
+import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
 import { all, assertRecovers, continueWriting, recorded } from "./recoveryChecks.ts"
 import { type CrashModel, powerLoss, randomCrashModel } from "./SimulatedDisk.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
-import * as Seeds from "../../raft/test/Seeds.ts"
+import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
 import { perform, steps, writesUpTo } from "./LongWorkload.ts"
 import { assertRecovers, continueWriting, optionsOn, recorded } from "./recoveryChecks.ts"
 import { type Call, type Fault, powerLoss, randomCrashModel, SimulatedDisk } from "./SimulatedDisk.ts"

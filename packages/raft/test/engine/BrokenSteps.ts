@@ -10,7 +10,16 @@ import {
   type State
 } from "effect-raft/engine"
 import * as FollowerStatus from "../../src/engine/data/FollowerStatus.ts"
-import { accepted, campaigning, flushed, granted, leading, membership, node, receiveMessage } from "../Nodes.ts"
+import {
+  accepted,
+  campaigning,
+  flushed,
+  granted,
+  leading,
+  membership,
+  node,
+  receiveMessage
+} from "../fixtures/Nodes.ts"
 
 export const follower = node({ terms: [1, 1, 1], commit: 1 })
 export const candidate = flushed(campaigning(node()))[0]

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, type Input, Log, type Message, type Output } from "effect-raft/engine"
-import { append, chunk, described, log, membership, node, snapshotReply } from "../Nodes.ts"
+import { append, chunk, described, log, membership, node, snapshotReply } from "../fixtures/Nodes.ts"
 
 const snapshot: Log.Snapshot = { index: 5, term: 2, membership: membership(["n1", "n2"]), size: 10, checksum: 7 }
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, Membership, type Message, Settings, type State } from "effect-raft/engine"
-import { leading } from "../Nodes.ts"
+import { leading } from "../fixtures/Nodes.ts"
 
 const hour = 3_600_000
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Settings } from "effect-raft/engine"
-import { flushed, log, membership, node, timer } from "../Nodes.ts"
+import { flushed, log, membership, node, timer } from "../fixtures/Nodes.ts"
 
 const common = { id: "n1", settings: Settings.defaults, seed: 1, now: 1000 }
 

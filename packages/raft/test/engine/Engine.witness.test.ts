@@ -13,7 +13,7 @@ import {
   receiveMessage,
   step,
   timer
-} from "../Nodes.ts"
+} from "../fixtures/Nodes.ts"
 
 /** n1 and n2 are full members. n3 is a witness: it stores only terms, and votes. */
 const three = described({ n1: {}, n2: {}, n3: { isWitness: true } })

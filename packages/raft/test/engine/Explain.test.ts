@@ -1,7 +1,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Explain, Membership, type State } from "effect-raft/engine"
 import * as FollowerStatus from "../../src/engine/data/FollowerStatus.ts"
-import { accepted, described, flushed, leading, node, receiveMessage, snapshotReply, step, timer } from "../Nodes.ts"
+import {
+  accepted,
+  described,
+  flushed,
+  leading,
+  node,
+  receiveMessage,
+  snapshotReply,
+  step,
+  timer
+} from "../fixtures/Nodes.ts"
 
 describe("the explanation of a missing leader", () => {
   it("lists the nodes that denied their vote, granted it or did not respond", () => {

@@ -3,8 +3,8 @@ import * as Walk from "@effect-raft/testing/Walk"
 import { assert, describe, it } from "@effect/vitest"
 import { type Input, Log, Membership, type State, Step } from "effect-raft/engine"
 import * as FastPath from "../../src/engine/FastPath.ts"
-import { append, node, receiveMessage } from "../Nodes.ts"
-import * as Seeds from "../Seeds.ts"
+import { append, node, receiveMessage } from "../fixtures/Nodes.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import * as BusyCluster from "./BusyCluster.ts"
 
 const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, Log, Membership, Settings, type State, Step } from "effect-raft/engine"
-import { accepted, append, flushed, leading, messages, node, receiveMessage, step, timer } from "../Nodes.ts"
+import { accepted, append, flushed, leading, messages, node, receiveMessage, step, timer } from "../fixtures/Nodes.ts"
 import { walked } from "./WalkedSteps.ts"
 
 const states = walked(40).map(({ after }) => after)

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Log, type Membership, type Message, type State } from "effect-raft/engine"
-import * as Nodes from "../Nodes.ts"
+import * as Nodes from "../fixtures/Nodes.ts"
 
 const { accepted, append, flushed, receiveMessage, leading, messages, node, step, timer } = Nodes
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, type Message, type State } from "effect-raft/engine"
-import * as Nodes from "../Nodes.ts"
+import * as Nodes from "../fixtures/Nodes.ts"
 
 const { accepted, append, flushed, granted, receiveMessage, leading, messages, node, campaigning, step, timer } = Nodes
 

@@ -3,7 +3,7 @@ import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { RaftError } from "effect-raft"
-import * as SetClock from "../../../raft/test/SetClock.ts"
+import * as SetClock from "../../../raft/test/fixtures/SetClock.ts"
 import { withRetries } from "../../src/internal/retry.ts"
 
 /** Retries a request that always fails with `error`. Returns the elapsed milliseconds and the number of attempts. */

@@ -2,8 +2,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import * as TestNodes from "../../../../raft/test/clusters/TestNodes.ts"
 import * as MixedCluster from "../../../../raft/test/internal/parts/MixedCluster.ts"
-import * as TestNodes from "../../../../raft/test/TestNodes.ts"
 import * as Wait from "../../../src/internal/diagnostics/wait.ts"
 import * as RunningCluster from "../../RunningCluster.ts"
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Chance, Describe, Log, Sizes } from "effect-raft/engine"
-import { log } from "../../Nodes.ts"
+import { log } from "../../fixtures/Nodes.ts"
 
 const terms = (picture: Log.Log): ReadonlyArray<Log.Run | number | string> =>
   Array.from({ length: picture.last }, (_, i) => Log.termAt(picture, i + 1))

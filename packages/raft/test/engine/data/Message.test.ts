@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Membership, Message } from "effect-raft/engine"
-import { chunk, membership, node, snapshotReply } from "../../Nodes.ts"
+import { chunk, membership, node, snapshotReply } from "../../fixtures/Nodes.ts"
 
 const entries = (fields: Partial<Message.AppendEntries>): Message.AppendEntries => ({
   _tag: "AppendEntries",

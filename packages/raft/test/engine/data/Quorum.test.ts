@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Membership, Quorum } from "effect-raft/engine"
-import { membership } from "../../Nodes.ts"
+import { membership } from "../../fixtures/Nodes.ts"
 
 const nodes = ["n1", "n2", "n3", "n4", "n5"]
 

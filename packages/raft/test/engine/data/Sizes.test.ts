@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Log, Sizes, type State } from "effect-raft/engine"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Schema from "effect/Schema"
-import { accepted, flushed, leading, receiveMessage, step } from "../../Nodes.ts"
+import { accepted, flushed, leading, receiveMessage, step } from "../../fixtures/Nodes.ts"
 
 /** A model log with the exact size of each entry after `first`, and its `Sizes` estimate. */
 interface Counted {

@@ -6,7 +6,7 @@ import * as Raft from "effect-raft/Raft"
 import { Busy } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { Admission } from "../../../src/internal/commands/admission.ts"
-import * as TypedCluster from "../../TypedCluster.ts"
+import * as TypedCluster from "../../clusters/TypedCluster.ts"
 
 const success = Schema.Int
 const queries = { Total: Replicated.query({ success }) }

@@ -9,8 +9,8 @@ import { PackedCommands } from "../../../src/internal/driver/packedCommands.ts"
 import type { CommandRouting } from "../../../src/internal/driver/requests/leaderRouting.ts"
 import { defaults } from "../../../src/RaftConfig.ts"
 import { Busy, Fatal } from "../../../src/RaftError.ts"
-import { node } from "../../Nodes.ts"
-import { permissiveAdmission } from "../../PermissiveAdmission.ts"
+import { node } from "../../fixtures/Nodes.ts"
+import { permissiveAdmission } from "../../fixtures/PermissiveAdmission.ts"
 
 const config = { ...defaults, maxRequests: 4, maxRequestBytes: 40, requestTimeout: 1000 }
 

@@ -20,8 +20,8 @@ import { EngineClock } from "../../../src/internal/driver/engineClock.ts"
 import { LogCache } from "../../../src/internal/driver/logCache.ts"
 import type { ReadRequest } from "../../../src/internal/driver/requests/reads.ts"
 import { defaults } from "../../../src/RaftConfig.ts"
-import { membership } from "../../Nodes.ts"
-import { permissiveAdmission } from "../../PermissiveAdmission.ts"
+import { membership } from "../../fixtures/Nodes.ts"
+import { permissiveAdmission } from "../../fixtures/PermissiveAdmission.ts"
 
 const silent = { send: () => false, listen: () => {} }
 

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
 import { Inbox } from "../../../src/internal/driver/inbox.ts"
-import { append } from "../../Nodes.ts"
+import { append } from "../../fixtures/Nodes.ts"
 
 const message = {
   message: append("n2", 1, [0, 0], [1]),

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Entries from "../../../src/Entries.ts"
 import { LogCache } from "../../../src/internal/driver/logCache.ts"
-import { collectGarbage } from "../../collectGarbage.ts"
+import { collectGarbage } from "../../fixtures/collectGarbage.ts"
 
 const kibibyte = 1024
 

@@ -9,7 +9,7 @@ import { TestClock } from "effect/testing"
 import { LogCache } from "../../../src/internal/driver/logCache.ts"
 import * as MessageSender from "../../../src/internal/driver/messageSender.ts"
 import * as ChunkSender from "../../../src/internal/driver/snapshots/chunkSender.ts"
-import { append, chunk, membership } from "../../Nodes.ts"
+import { append, chunk, membership } from "../../fixtures/Nodes.ts"
 
 const broken = Effect.fail(
   new StorageError({ reason: new Failed({ operation: "read", path: "memory", cause: new Error("broken") }) })

@@ -8,8 +8,8 @@ import type { StateMachine } from "effect-raft/StateMachine"
 import { SessionStateMachine } from "../../../src/internal/commands/sessions/sessionStateMachine.ts"
 import { SessionTable } from "../../../src/internal/commands/sessions/sessionTable.ts"
 import { EngineClock } from "../../../src/internal/driver/engineClock.ts"
-import { noForwarding } from "../../NoForwarding.ts"
-import { SeededRandom } from "../../SeededRandom.ts"
+import { noForwarding } from "../../fixtures/NoForwarding.ts"
+import { SeededRandom } from "../../fixtures/SeededRandom.ts"
 
 class Pair extends Replicated.Service<Pair>()("test/Pair", {
   state: Schema.Struct({ total: Schema.Int, note: Schema.String }),

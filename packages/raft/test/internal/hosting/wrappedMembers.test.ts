@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect } from "effect"
 import { parseEnv } from "node:util"
 import * as EnvConfig from "../../../src/internal/hosting/envConfig.ts"
-import { logged } from "../../TypedNodes.ts"
+import { logged } from "../../clusters/TypedNodes.ts"
 
 const providers = {
   "node --env-file": (text: string) =>

@@ -3,8 +3,8 @@ import { Effect, Exit, Logger } from "effect"
 import { MemoryStorage, Operator, RaftConfig } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import { asLevel1 } from "../../OlderPeers.ts"
-import * as TestNodes from "../../TestNodes.ts"
+import * as TestNodes from "../../clusters/TestNodes.ts"
+import { asLevel1 } from "../../fixtures/OlderPeers.ts"
 
 /** Starts a cluster in which the nodes in `old` advertise what 0.5.0 does. */
 const start = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, options: TestNodes.Options = {}) {

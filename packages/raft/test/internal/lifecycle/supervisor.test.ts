@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Scope } from "effect"
 import * as Supervisor from "../../../src/internal/lifecycle/supervisor.ts"
 import { Failed, StorageError } from "../../../src/Storage.ts"
-import { logged } from "../../TypedNodes.ts"
+import { logged } from "../../clusters/TypedNodes.ts"
 
 /** Returns the stop reason of a node that runs this task alongside a task that never ends. */
 const reasonAfter = Effect.fnUntraced(function*(task: Effect.Effect<never, StorageError>) {

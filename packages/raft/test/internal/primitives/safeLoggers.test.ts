@@ -4,9 +4,9 @@ import { Cause, Context, Effect, Logger, Random, References, Schema } from "effe
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { withGuardedLoggers } from "../../../src/internal/primitives/safeLoggers.ts"
-import * as TestNodes from "../../TestNodes.ts"
-import * as TypedCluster from "../../TypedCluster.ts"
-import { settle } from "../../VirtualTime.ts"
+import * as TestNodes from "../../clusters/TestNodes.ts"
+import * as TypedCluster from "../../clusters/TypedCluster.ts"
+import { settle } from "../../fixtures/VirtualTime.ts"
 
 const full = Logger.make(() => {
   throw new Error("ENOSPC: no space left on device")

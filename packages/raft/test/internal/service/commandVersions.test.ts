@@ -5,7 +5,7 @@ import { Context, Effect, Fiber, Layer, Logger, Schema, SchemaTransformation, ty
 import { Locks, MemoryNetwork, Raft, Replicated } from "effect-raft"
 import * as Text from "effect-raft/shared/Text"
 import * as CountingPart from "../../../../testing/test/CountingPart.ts"
-import * as TypedCluster from "../../TypedCluster.ts"
+import * as TypedCluster from "../../clusters/TypedCluster.ts"
 
 const { Int, Struct } = Schema
 const Euros = Struct({ euros: Int })

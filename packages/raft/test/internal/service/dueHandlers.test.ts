@@ -5,9 +5,9 @@ import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import * as Codecs from "../../../src/internal/service/codec/codecs.ts"
 import { DueHandlers } from "../../../src/internal/service/dueHandlers.ts"
-import * as TypedCluster from "../../TypedCluster.ts"
-import * as TypedNodes from "../../TypedNodes.ts"
-import { settle } from "../../VirtualTime.ts"
+import * as TypedCluster from "../../clusters/TypedCluster.ts"
+import * as TypedNodes from "../../clusters/TypedNodes.ts"
+import { settle } from "../../fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

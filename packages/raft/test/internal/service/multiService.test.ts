@@ -11,9 +11,9 @@ import { optionsOf } from "../../../src/internal/service/multiService.ts"
 import * as Registry from "../../../src/internal/service/registry.ts"
 import * as Machine from "../../../src/internal/service/stateMachine.ts"
 import * as StateMigrations from "../../../src/internal/service/upgrade/stateMigrations.ts"
-import * as TypedCluster from "../../TypedCluster.ts"
-import { logged } from "../../TypedNodes.ts"
-import { settle } from "../../VirtualTime.ts"
+import * as TypedCluster from "../../clusters/TypedCluster.ts"
+import { logged } from "../../clusters/TypedNodes.ts"
+import { settle } from "../../fixtures/VirtualTime.ts"
 
 const { ids } = TypedCluster
 

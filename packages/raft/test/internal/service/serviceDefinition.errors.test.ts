@@ -5,9 +5,9 @@ import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../TestNodes.ts"
-import * as TypedCluster from "../../TypedCluster.ts"
-import { logged } from "../../TypedNodes.ts"
+import * as TestNodes from "../../clusters/TestNodes.ts"
+import * as TypedCluster from "../../clusters/TypedCluster.ts"
+import { logged } from "../../clusters/TypedNodes.ts"
 
 // With this type, the compiler accepts values that the schemas reject.
 type Codec = Schema.Codec<unknown, unknown>

@@ -4,7 +4,7 @@ import { Cause, Effect, Exit, HashMap, Result, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed, CommandUnsupported, SnapshotUnsupported } from "effect-raft/StateMachine"
 import { restoreFrom } from "../../../src/internal/service/snapshot/restoreState.ts"
-import { logged } from "../../TypedNodes.ts"
+import { logged } from "../../clusters/TypedNodes.ts"
 
 class Full extends Schema.TaggedError<Full>()("Full", {}) {}
 

@@ -4,7 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { Raft, Replicated, SortedMap } from "effect-raft"
 import { inspect } from "node:util"
-import * as TypedCluster from "../../TypedCluster.ts"
+import * as TypedCluster from "../../clusters/TypedCluster.ts"
 
 const virtualTime = Layer.merge(RunningClock.layer, Logger.layer([]))
 

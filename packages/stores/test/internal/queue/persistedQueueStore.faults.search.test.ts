@@ -5,7 +5,7 @@ import { Context, Duration, Effect, Exit, Fiber, Layer, Logger, Schema } from "e
 import { MemoryNetwork } from "effect-raft"
 import { Busy } from "effect-raft/RaftError"
 import { PersistedQueue } from "effect/persistence"
-import * as OneFault from "../../../../raft/test/OneFault.ts"
+import * as OneFault from "../../../../raft/test/fixtures/OneFault.ts"
 import * as PersistedQueues from "../../../src/internal/queue/persistedQueueStore.ts"
 import { Queues } from "../../../src/internal/queue/queuesService.ts"
 import * as Overview from "../../../src/Overview.ts"

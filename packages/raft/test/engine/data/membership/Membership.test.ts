@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Membership } from "effect-raft/engine"
-import { membership } from "../../../Nodes.ts"
+import { membership } from "../../../fixtures/Nodes.ts"
 
 const three = membership(["n1", "n2", "n3"])
 const member = (id: string): Membership.Member => ({ id, address: `${id}.example:1` })

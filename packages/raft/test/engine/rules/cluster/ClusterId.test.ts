@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, Explain, Log, type Membership, Settings, type State } from "effect-raft/engine"
-import { leading, membership, node } from "../../../Nodes.ts"
+import { leading, membership, node } from "../../../fixtures/Nodes.ts"
 
 const initialMembers = ["n1", "n2", "n3"]
 

@@ -15,7 +15,7 @@ import {
   receiveMessage,
   step,
   timer
-} from "../../../Nodes.ts"
+} from "../../../fixtures/Nodes.ts"
 
 /** Delivers a message from a node with the given disk ID. */
 const receiveFrom = (state: State.State, message: Message.Message, incarnation: number, batch?: number) =>

@@ -11,7 +11,7 @@ import {
   receiveMessage,
   step,
   timer
-} from "../../../Nodes.ts"
+} from "../../../fixtures/Nodes.ts"
 
 const { electionTimeout, heartbeatInterval } = Settings.defaults
 

@@ -1,7 +1,7 @@
 import * as Script from "@effect-raft/testing/Script"
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, type Message, Settings, type State } from "effect-raft/engine"
-import { append, node, receiveMessage, step, timer } from "../../../Nodes.ts"
+import { append, node, receiveMessage, step, timer } from "../../../fixtures/Nodes.ts"
 
 const { electionTimeout, heartbeatInterval } = Settings.defaults
 

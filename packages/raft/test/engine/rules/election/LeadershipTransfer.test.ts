@@ -11,7 +11,7 @@ import {
   receiveMessage,
   step,
   timer
-} from "../../../Nodes.ts"
+} from "../../../fixtures/Nodes.ts"
 
 /** The leader of n1, n2, n3, with all members caught up. */
 const leader = receiveMessage(receiveMessage(leading(), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Membership } from "effect-raft/engine"
-import { membership, node, type Options } from "../../../Nodes.ts"
+import { membership, node, type Options } from "../../../fixtures/Nodes.ts"
 
 /** The earliest and the latest election deadline over many seeds, widened to multiples of 50 ms. */
 const rangeOf = (maxElectionTimeout: number, options: Options = {}) => {

@@ -2,7 +2,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Explain, type Membership, type Message, type Output, type State } from "effect-raft/engine"
 import * as FollowerStatus from "../../../../src/engine/data/FollowerStatus.ts"
-import { accepted, append, applied, described, leading, node, receiveMessage, step, timer } from "../../../Nodes.ts"
+import {
+  accepted,
+  append,
+  applied,
+  described,
+  leading,
+  node,
+  receiveMessage,
+  step,
+  timer
+} from "../../../fixtures/Nodes.ts"
 
 const describeAll = (outputs: ReadonlyArray<Output.Output>) => outputs.map(Describe.output)
 

@@ -26,7 +26,7 @@ import {
   receiveMessage,
   step,
   timer
-} from "../../../Nodes.ts"
+} from "../../../fixtures/Nodes.ts"
 
 const epoch = 2 ** 32
 

@@ -1,6 +1,16 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, type Input, Log, type Membership, type Output, type State } from "effect-raft/engine"
-import { accepted, append, flushed, leading, membership, node, receiveMessage, step, timer } from "../../../Nodes.ts"
+import {
+  accepted,
+  append,
+  flushed,
+  leading,
+  membership,
+  node,
+  receiveMessage,
+  step,
+  timer
+} from "../../../fixtures/Nodes.ts"
 
 /** The leader of n1, n2, n3 with everything committed. */
 const leader = receiveMessage(receiveMessage(leading(), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, Settings, State } from "effect-raft/engine"
-import * as Nodes from "../../../Nodes.ts"
+import * as Nodes from "../../../fixtures/Nodes.ts"
 import {
   accepted,
   append,
@@ -11,7 +11,7 @@ import {
   receiveMessage,
   step,
   timer
-} from "../../../Nodes.ts"
+} from "../../../fixtures/Nodes.ts"
 
 const { electionTimeout, heartbeatInterval } = Settings.defaults
 const lease = electionTimeout * 0.9

@@ -16,7 +16,7 @@ import {
   receiveMessage,
   step,
   timer
-} from "../../../Nodes.ts"
+} from "../../../fixtures/Nodes.ts"
 
 const read = (state: State.State, read = 9, isLease = false) =>
   step(state, { _tag: "Read", now: state.now, read, isLease })

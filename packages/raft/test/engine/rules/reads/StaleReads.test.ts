@@ -11,7 +11,7 @@ import {
   receiveMessage,
   step,
   timer
-} from "../../../Nodes.ts"
+} from "../../../fixtures/Nodes.ts"
 
 const later = (state: State.State, milliseconds: number): State.State => ({ ...state, now: state.now + milliseconds })
 

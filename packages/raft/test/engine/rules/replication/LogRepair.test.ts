@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { append, node, receiveMessage } from "../../../Nodes.ts"
+import { append, node, receiveMessage } from "../../../fixtures/Nodes.ts"
 
 it("a follower remembers the latest committed entry that it lacks, whatever the order of the leader's probes", () => {
   for (const probes of [[9, 5], [5, 9]]) {

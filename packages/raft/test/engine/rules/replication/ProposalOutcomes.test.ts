@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, type Log, type State } from "effect-raft/engine"
-import { node } from "../../../Nodes.ts"
+import { node } from "../../../fixtures/Nodes.ts"
 
 // 1-2@1 3-4@3, committed up to 3.
 const state = node({ terms: [1, 1, 3, 3], commit: 3 })

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { type Output, type State } from "effect-raft/engine"
-import { accepted, append, flushed, leading, node, outputLines, receiveMessage, step } from "../../../Nodes.ts"
+import { accepted, append, flushed, leading, node, outputLines, receiveMessage, step } from "../../../fixtures/Nodes.ts"
 
 const propose = (state: State.State, count: number, bytes?: number) =>
   step(state, { _tag: "Propose", now: state.now, batch: 8, count, ...(bytes !== undefined && { bytes }) })

@@ -14,7 +14,7 @@ import {
   snapshotReply,
   step,
   timer
-} from "../../../Nodes.ts"
+} from "../../../fixtures/Nodes.ts"
 
 const terms = (count: number): ReadonlyArray<number> => Array.from({ length: count }, () => 1)
 

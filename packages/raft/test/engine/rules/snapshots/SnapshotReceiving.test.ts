@@ -12,7 +12,7 @@ import {
   receiveMessage,
   step,
   timer
-} from "../../../Nodes.ts"
+} from "../../../fixtures/Nodes.ts"
 
 /** A six-byte snapshot up to entry 5 of term 2, whose membership includes n4. */
 const snapshot: Log.Snapshot = {

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Chance, Engine, type Input, type Message, type Output, type State } from "effect-raft/engine"
-import { leading, node } from "../../../Nodes.ts"
+import { leading, node } from "../../../fixtures/Nodes.ts"
 
 const chunkBytes = 100
 const chunks = 30

@@ -11,7 +11,7 @@ import {
   snapshotReply,
   step,
   timer
-} from "../../../Nodes.ts"
+} from "../../../fixtures/Nodes.ts"
 
 const settings = { snapshotChunkBytes: 2, maxChunksInFlight: 3 }
 

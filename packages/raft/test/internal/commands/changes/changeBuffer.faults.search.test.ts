@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Random, Schema, Stream } from "effect"
 import type * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
-import * as TypedCluster from "../../../TypedCluster.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 
 /** Counts its commands, so that the replies reveal their order. */
 class Tally extends Replicated.Service<Tally>()("app/Tally", {

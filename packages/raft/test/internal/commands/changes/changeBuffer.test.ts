@@ -4,8 +4,8 @@ import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { ChangeBuffer } from "../../../../src/internal/commands/changes/changeBuffer.ts"
 import { PackedCommands } from "../../../../src/internal/driver/packedCommands.ts"
-import * as TypedCluster from "../../../TypedCluster.ts"
-import { settle } from "../../../VirtualTime.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
+import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Full extends Schema.TaggedError<Full>()("Full", {}) {}
 

@@ -4,7 +4,7 @@ import { Fatal } from "effect-raft/RaftError"
 import { ChangeNotifier } from "../../../../src/internal/commands/changes/changeNotifier.ts"
 import { PackedCommands } from "../../../../src/internal/driver/packedCommands.ts"
 import * as ChangeStream from "../../../../src/internal/service/watch/changeStream.ts"
-import { collectGarbage } from "../../../collectGarbage.ts"
+import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
 
 it.effect("fibers waiting for a capability fail when the node stops", () =>
   Effect.gen(function*() {

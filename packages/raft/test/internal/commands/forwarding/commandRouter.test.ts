@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Option } from "effect"
 import { TestClock } from "effect/testing"
 import { NotLeader } from "../../../../src/RaftError.ts"
-import { make, result, seeded, type TestNodes, until } from "../../../TestNodes.ts"
+import { make, result, seeded, type TestNodes, until } from "../../../clusters/TestNodes.ts"
 
 const followersOf = (nodes: TestNodes, leader: string) => nodes.running().filter(({ id }) => id !== leader)
 

@@ -20,9 +20,9 @@ import { maxSessions, SessionTable } from "../../../../src/internal/commands/ses
 import { PackedCommands } from "../../../../src/internal/driver/packedCommands.ts"
 import { defaults } from "../../../../src/RaftConfig.ts"
 import type { Notes } from "../../../../src/Transport.ts"
-import { collectGarbage } from "../../../collectGarbage.ts"
-import { leading, membership, node } from "../../../Nodes.ts"
-import { permissiveAdmission } from "../../../PermissiveAdmission.ts"
+import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
+import { leading, membership, node } from "../../../fixtures/Nodes.ts"
+import { permissiveAdmission } from "../../../fixtures/PermissiveAdmission.ts"
 
 /** Entries without commands. */
 const nothing = { commands: PackedCommands.of([]), sent: [], replies: [] }

@@ -15,9 +15,9 @@ import {
 } from "../../../../src/internal/commands/forwarding/forwardSender.ts"
 import { read } from "../../../../src/internal/commands/sessions/deduplicate.ts"
 import { SessionTable } from "../../../../src/internal/commands/sessions/sessionTable.ts"
-import { collectGarbage } from "../../../collectGarbage.ts"
-import { permissiveAdmission } from "../../../PermissiveAdmission.ts"
-import { SeededRandom } from "../../../SeededRandom.ts"
+import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
+import { permissiveAdmission } from "../../../fixtures/PermissiveAdmission.ts"
+import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 const push = (forwarder: ForwardSender, payload: Uint8Array, receiver: Receiver): ForwardedCommand => {
   const command = { payload, receiver, isSent: false }

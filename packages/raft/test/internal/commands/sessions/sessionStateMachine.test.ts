@@ -6,7 +6,7 @@ import { type EntryMetadata, join, rowOf } from "../../../../src/internal/comman
 import { SessionStateMachine } from "../../../../src/internal/commands/sessions/sessionStateMachine.ts"
 import { SessionTable } from "../../../../src/internal/commands/sessions/sessionTable.ts"
 import { EngineClock } from "../../../../src/internal/driver/engineClock.ts"
-import { noForwarding } from "../../../NoForwarding.ts"
+import { noForwarding } from "../../../fixtures/NoForwarding.ts"
 
 /** A state with an overdue timed change that takes effect once all members support it. */
 const make = Effect.clockWith((clock) =>

@@ -11,7 +11,7 @@ import { type Endpoints, failureOf } from "../../../../src/internal/remote/clien
 import * as Client from "../../../../src/internal/remote/client/remoteClient.ts"
 import { speaks } from "../../../../src/internal/remote/protocol/clientMessages.ts"
 import * as Registry from "../../../../src/internal/service/registry.ts"
-import { settle } from "../../../VirtualTime.ts"
+import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

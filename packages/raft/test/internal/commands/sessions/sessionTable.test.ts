@@ -9,7 +9,7 @@ import { type EntryMetadata, rowOf } from "../../../../src/internal/commands/ent
 import { read } from "../../../../src/internal/commands/sessions/deduplicate.ts"
 import { maxSessions, SessionTable } from "../../../../src/internal/commands/sessions/sessionTable.ts"
 import * as SessionTableSnapshot from "../../../../src/internal/commands/sessions/sessionTableSnapshot.ts"
-import { SeededRandom } from "../../../SeededRandom.ts"
+import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 const keyOf = (number: number): Uint8Array => {
   const key = new Uint8Array(8)

@@ -3,7 +3,7 @@ import { Exit } from "effect"
 import type { ForwardingMessage } from "../../../../src/internal/commands/forwarding/forwardingMessages.ts"
 import { type CommandRequest, type Outcome, Sessions } from "../../../../src/internal/commands/sessions/sessions.ts"
 import { maxSessions, SessionTable } from "../../../../src/internal/commands/sessions/sessionTable.ts"
-import { collectGarbage } from "../../../collectGarbage.ts"
+import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
 
 const key = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8)
 const command = Uint8Array.of(9)

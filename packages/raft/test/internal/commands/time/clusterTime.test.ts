@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { ClusterTime } from "../../../../src/internal/commands/time/clusterTime.ts"
-import * as SetClock from "../../../SetClock.ts"
+import * as SetClock from "../../../fixtures/SetClock.ts"
 
 /** A node that has just applied an entry with timestamp 1000, half a second after starting. */
 const make = Effect.gen(function*() {

@@ -4,10 +4,10 @@ import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import type { State } from "../../../../src/engine/data/State.ts"
 import { QueryTime } from "../../../../src/internal/commands/time/queryTime.ts"
-import * as Nodes from "../../../Nodes.ts"
-import * as SetClock from "../../../SetClock.ts"
-import * as TypedCluster from "../../../TypedCluster.ts"
-import { settle } from "../../../VirtualTime.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
+import * as Nodes from "../../../fixtures/Nodes.ts"
+import * as SetClock from "../../../fixtures/SetClock.ts"
+import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Seats extends Replicated.Service<Seats>()("app/Seats", {
   state: Schema.Finite,

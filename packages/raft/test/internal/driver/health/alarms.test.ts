@@ -8,8 +8,8 @@ import { Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import { Alarms } from "../../../../src/internal/driver/health/alarms.ts"
 import { OperatorStore } from "../../../../src/internal/driver/health/operatorStore.ts"
-import * as TestNodes from "../../../TestNodes.ts"
-import * as TypedNodes from "../../../TypedNodes.ts"
+import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TypedNodes from "../../../clusters/TypedNodes.ts"
 
 const { seeded, until } = TestNodes
 

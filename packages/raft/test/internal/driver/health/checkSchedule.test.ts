@@ -5,7 +5,7 @@ import * as Text from "effect-raft/shared/Text"
 import { TestClock } from "effect/testing"
 import { EngineClock } from "../../../../src/internal/driver/engineClock.ts"
 import { DivergenceCheck, type Options } from "../../../../src/internal/driver/health/divergenceCheck.ts"
-import { membership } from "../../../Nodes.ts"
+import { membership } from "../../../fixtures/Nodes.ts"
 
 const start = Effect.fnUntraced(function*(options: Partial<Options>) {
   const clock = yield* Clock.Clock

@@ -6,7 +6,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { CopyMarks } from "../../../../src/internal/driver/health/copyMarks.ts"
-import { member, seeded } from "../../../TestNodes.ts"
+import { member, seeded } from "../../../clusters/TestNodes.ts"
 import * as FakePart from "../../parts/FakePart.ts"
 import * as MixedCluster from "../../parts/MixedCluster.ts"
 

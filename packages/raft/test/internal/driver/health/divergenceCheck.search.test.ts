@@ -7,9 +7,9 @@ import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../TestNodes.ts"
-import * as TypedCluster from "../../../TypedCluster.ts"
-import * as TypedNodes from "../../../TypedNodes.ts"
+import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
+import * as TypedNodes from "../../../clusters/TypedNodes.ts"
 
 const { elapse, seeded, until } = TestNodes
 

@@ -3,7 +3,7 @@ import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Logger, Schema, Stream } from "effect"
 import { Raft, Replicated } from "effect-raft"
-import * as TypedCluster from "../../../TypedCluster.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 
 const operations = {
   commands: { Add: Replicated.command({ success: Schema.Finite }) },

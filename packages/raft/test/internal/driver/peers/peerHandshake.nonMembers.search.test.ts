@@ -8,8 +8,8 @@ import { TestClock } from "effect/testing"
 import { EngineClock } from "../../../../src/internal/driver/engineClock.ts"
 import { DivergenceCheck } from "../../../../src/internal/driver/health/divergenceCheck.ts"
 import { PeerHandshake } from "../../../../src/internal/driver/peers/peerHandshake.ts"
-import { collectGarbage } from "../../../collectGarbage.ts"
-import { described, membership, node } from "../../../Nodes.ts"
+import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
+import { described, membership, node } from "../../../fixtures/Nodes.ts"
 
 const peer = (id: string) => ({ id, incarnation: 7, attributes: { "effect-raft": "1 500 lock" } })
 

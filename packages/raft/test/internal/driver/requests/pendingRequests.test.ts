@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Exit } from "effect"
 import { type Caller, PendingRequests } from "../../../../src/internal/driver/requests/pendingRequests.ts"
-import { SeededRandom } from "../../../SeededRandom.ts"
+import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 it("pending requests are counted, expired and settled correctly in any order", () => {
   for (let seed = 1; seed <= 50; seed++) {

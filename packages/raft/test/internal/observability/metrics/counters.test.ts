@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { State } from "effect-raft/engine"
 import { Counters } from "../../../../src/internal/observability/metrics/counters.ts"
-import { leading, node } from "../../../Nodes.ts"
+import { leading, node } from "../../../fixtures/Nodes.ts"
 
 const first = leading()
 

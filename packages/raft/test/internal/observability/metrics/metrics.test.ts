@@ -5,7 +5,7 @@ import { CommandUnsupported } from "effect-raft/StateMachine"
 import type { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import { release } from "../../../../src/internal/observability/status/version.ts"
-import * as TestNodes from "../../../TestNodes.ts"
+import * as TestNodes from "../../../clusters/TestNodes.ts"
 
 const { bytes, seeded } = TestNodes
 

@@ -5,9 +5,9 @@ import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import * as CallSpans from "../../../../src/internal/observability/tracing/callSpans.ts"
-import { until } from "../../../TestNodes.ts"
-import * as TypedCluster from "../../../TypedCluster.ts"
-import { settle } from "../../../VirtualTime.ts"
+import { until } from "../../../clusters/TestNodes.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
+import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

@@ -5,7 +5,7 @@ import * as DiskLoss from "../../../../src/internal/driver/health/diskAlarms.ts"
 import * as Status from "../../../../src/internal/observability/status/status.ts"
 import { LocalHealth } from "../../../../src/internal/observability/warnings/localHealth.ts"
 import { Corrupt } from "../../../../src/Storage.ts"
-import { log, node } from "../../../Nodes.ts"
+import { log, node } from "../../../fixtures/Nodes.ts"
 
 const voter = node()
 const { electionTimeout } = voter.settings

@@ -4,8 +4,8 @@ import { TestClock } from "effect/testing"
 import { EngineClock } from "../../../../src/internal/driver/engineClock.ts"
 import * as Timer from "../../../../src/internal/driver/timer.ts"
 import * as ProcessPauses from "../../../../src/internal/observability/warnings/processPauses.ts"
-import { leading } from "../../../Nodes.ts"
-import { logged } from "../../../TypedNodes.ts"
+import { logged } from "../../../clusters/TypedNodes.ts"
+import { leading } from "../../../fixtures/Nodes.ts"
 
 /** Returns the log of a node whose wall clock jumps by three seconds while it sleeps, as after a suspension. */
 const suspend = Effect.fnUntraced(function*(isCauseLogged: boolean) {

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { State } from "effect-raft/engine"
 import { UnreachableMembers } from "../../../../src/internal/observability/warnings/unreachableMembers.ts"
-import { leading, node } from "../../../Nodes.ts"
+import { leading, node } from "../../../fixtures/Nodes.ts"
 
 const leader = leading()
 const { electionTimeout } = leader.settings

@@ -11,7 +11,7 @@ import {
   type RunCommands,
   write
 } from "../../../../src/internal/remote/protocol/clientMessages.ts"
-import { makeCommands } from "../../../ClientQueues.ts"
+import { makeCommands } from "../../../fixtures/ClientQueues.ts"
 
 /** A command queue that receives these responses in order. */
 const make = Effect.fnUntraced(function*(

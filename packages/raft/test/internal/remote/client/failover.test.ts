@@ -6,7 +6,7 @@ import { TestClock } from "effect/testing"
 import * as Failover from "../../../../src/internal/remote/client/failover.ts"
 import { RetryPolicy } from "../../../../src/internal/remote/client/retryPolicy.ts"
 import type { Outcome, Response, RunQueries } from "../../../../src/internal/remote/protocol/clientMessages.ts"
-import { settle } from "../../../VirtualTime.ts"
+import { settle } from "../../../fixtures/VirtualTime.ts"
 
 type Reply = Partial<Response> | Failover.Failure | string
 

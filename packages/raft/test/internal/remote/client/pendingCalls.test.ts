@@ -6,7 +6,7 @@ import { TestClock } from "effect/testing"
 import * as Failover from "../../../../src/internal/remote/client/failover.ts"
 import * as PendingCalls from "../../../../src/internal/remote/client/pendingCalls.ts"
 import { write } from "../../../../src/internal/remote/protocol/clientMessages.ts"
-import { makeCommands, makeQueries } from "../../../ClientQueues.ts"
+import { makeCommands, makeQueries } from "../../../fixtures/ClientQueues.ts"
 
 const silent = Failover.make({ members: () => ["n1"], request: () => Effect.never })
 

@@ -10,8 +10,8 @@ import { readRequest, type RunQueries, write } from "../../../../src/internal/re
 import * as Operations from "../../../../src/internal/remote/protocol/payloadCodecs.ts"
 import * as QueryHandler from "../../../../src/internal/remote/server/queryHandler.ts"
 import * as Registry from "../../../../src/internal/service/registry.ts"
-import { makeQueries } from "../../../ClientQueues.ts"
-import { settle } from "../../../VirtualTime.ts"
+import { makeQueries } from "../../../fixtures/ClientQueues.ts"
+import { settle } from "../../../fixtures/VirtualTime.ts"
 
 /** A client of one member, which echoes the payloads of at most `perResponse` queries after 10 ms. */
 const start = Effect.fnUntraced(function*(perResponse: number) {

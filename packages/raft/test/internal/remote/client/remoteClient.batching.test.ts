@@ -12,8 +12,8 @@ import {
   type Response,
   write
 } from "../../../../src/internal/remote/protocol/clientMessages.ts"
-import { makeCommands, makeQueries } from "../../../ClientQueues.ts"
-import { settle } from "../../../VirtualTime.ts"
+import { makeCommands, makeQueries } from "../../../fixtures/ClientQueues.ts"
+import { settle } from "../../../fixtures/VirtualTime.ts"
 
 const callsOf = (request: Request): ReadonlyArray<Call> => {
   if ("do" in request) return request.do

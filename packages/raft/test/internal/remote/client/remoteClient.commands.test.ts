@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import * as Failover from "../../../../src/internal/remote/client/failover.ts"
-import { makeCommands } from "../../../ClientQueues.ts"
+import { makeCommands } from "../../../fixtures/ClientQueues.ts"
 
 /** Sends a command to members that return the given outcomes. Returns the result and the members contacted. */
 const outcomeFrom = Effect.fnUntraced(function*(members: Readonly<Record<string, object>>) {

@@ -9,9 +9,9 @@ import {
   type RunCommands,
   write
 } from "../../../../src/internal/remote/protocol/clientMessages.ts"
-import { makeCommands } from "../../../ClientQueues.ts"
-import { SeededRandom } from "../../../SeededRandom.ts"
-import * as Seeds from "../../../Seeds.ts"
+import { makeCommands } from "../../../fixtures/ClientQueues.ts"
+import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
+import * as Seeds from "../../../fixtures/Seeds.ts"
 
 /** A model of the cluster's session table. */
 class SessionTable {

@@ -3,7 +3,7 @@ import { Clock, Effect } from "effect"
 import * as Deadlines from "../../../../src/internal/primitives/deadlines.ts"
 import { RetryPolicy, timeoutOf } from "../../../../src/internal/remote/client/retryPolicy.ts"
 import { nowOf } from "../../../../src/shared/Monotonic.ts"
-import { setBack } from "../../../SetClock.ts"
+import { setBack } from "../../../fixtures/SetClock.ts"
 
 it("an attempt's timeout grows with the request size, and doubles after each timeout", () => {
   const policy = new RetryPolicy()

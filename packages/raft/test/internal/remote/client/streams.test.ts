@@ -10,7 +10,7 @@ import * as Client from "../../../../src/internal/remote/client/remoteClient.ts"
 import { readRequest, readResponse, write } from "../../../../src/internal/remote/protocol/clientMessages.ts"
 import * as Registry from "../../../../src/internal/service/registry.ts"
 import * as ClientStreams from "../../../../src/internal/service/watch/clientStreams.ts"
-import { settle } from "../../../VirtualTime.ts"
+import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

@@ -5,7 +5,7 @@ import * as Replicated from "effect-raft/Replicated"
 import * as Text from "effect-raft/shared/Text"
 import { TestClock } from "effect/testing"
 import { idleTimeout, maxOpen } from "../../../../src/internal/remote/operator/partRequests.ts"
-import { seeded } from "../../../TestNodes.ts"
+import { seeded } from "../../../clusters/TestNodes.ts"
 import * as FakePart from "../../parts/FakePart.ts"
 import * as MixedCluster from "../../parts/MixedCluster.ts"
 

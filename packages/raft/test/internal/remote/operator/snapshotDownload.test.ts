@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import type { Remote } from "../../../../src/internal/remote/operator/operatorClient.ts"
 import { download } from "../../../../src/internal/remote/operator/snapshotDownload.ts"
 import { readSnapshot } from "../../../../src/internal/remote/protocol/operatorApi.ts"
-import * as TestNodes from "../../../TestNodes.ts"
+import * as TestNodes from "../../../clusters/TestNodes.ts"
 
 const result = <A, E>(effect: Effect.Effect<A, E>) => Effect.flatten(TestNodes.result(effect))
 

@@ -9,8 +9,8 @@ import { TestClock } from "effect/testing"
 import * as TransportEndpoints from "../../../../src/internal/remote/client/transportEndpoints.ts"
 import * as RequestFraming from "../../../../src/internal/remote/protocol/requestFraming.ts"
 import { LoadShedding } from "../../../../src/internal/remote/server/loadShedding.ts"
-import { collectGarbage } from "../../../collectGarbage.ts"
-import * as TypedCluster from "../../../TypedCluster.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
+import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

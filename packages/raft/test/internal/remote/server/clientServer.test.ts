@@ -6,7 +6,7 @@ import type * as RaftConfig from "effect-raft/RaftConfig"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import * as NodeAccess from "../../../../src/internal/hosting/nodeAccess.ts"
-import * as TypedCluster from "../../../TypedCluster.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 
 class Notes extends Replicated.Service<Notes>()("app/Notes", {
   state: Schema.String,

@@ -8,7 +8,7 @@ import * as Deadlines from "../../../../src/internal/primitives/deadlines.ts"
 import * as Operations from "../../../../src/internal/remote/protocol/payloadCodecs.ts"
 import * as CommandHandler from "../../../../src/internal/remote/server/commandHandler.ts"
 import * as Registry from "../../../../src/internal/service/registry.ts"
-import { leading } from "../../../Nodes.ts"
+import { leading } from "../../../fixtures/Nodes.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

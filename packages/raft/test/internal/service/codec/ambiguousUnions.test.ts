@@ -10,8 +10,8 @@ import * as PayloadEncoder from "../../../../src/internal/service/codec/payloadE
 import { shapeOf } from "../../../../src/internal/service/codec/schema/shape.ts"
 import { findingsFor } from "../../../../src/internal/service/legacy/capabilities.ts"
 import * as StateMigrations from "../../../../src/internal/service/upgrade/stateMigrations.ts"
-import { wrappers } from "../../../OverlappingUnions.ts"
-import { SeededRandom } from "../../../SeededRandom.ts"
+import { wrappers } from "../../../fixtures/OverlappingUnions.ts"
+import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

@@ -4,7 +4,7 @@ import { Schema } from "effect"
 import * as Text from "effect-raft/shared/Text"
 import * as Codecs from "../../../../src/internal/service/codec/codecs.ts"
 import * as FastCommandCodec from "../../../../src/internal/service/codec/fastCommandCodec.ts"
-import { SeededRandom } from "../../../SeededRandom.ts"
+import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 const names = ["by", "a", "constructor", "toString", "ä\u2028", "\"", "a b", "1a", "", "$"]
 const numbers = [0, -0, 1, -1, 10, 1.5, -2.25, 1e21, 5e-324, 2 ** 53 - 1, -(2 ** 53) + 1, 999_999_999_999_999, 1e15]

@@ -24,9 +24,9 @@ import * as Codecs from "../../../../src/internal/service/codec/codecs.ts"
 import * as LosslessCodec from "../../../../src/internal/service/codec/losslessCodec.ts"
 import * as Registry from "../../../../src/internal/service/registry.ts"
 import * as ClientStreams from "../../../../src/internal/service/watch/clientStreams.ts"
-import { type Case, generate } from "../../../OverlappingUnions.ts"
-import { SeededRandom } from "../../../SeededRandom.ts"
-import { settle } from "../../../VirtualTime.ts"
+import { type Case, generate } from "../../../fixtures/OverlappingUnions.ts"
+import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
+import { settle } from "../../../fixtures/VirtualTime.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

@@ -22,7 +22,7 @@ import * as LosslessCodec from "../../../../src/internal/service/codec/losslessC
 import { capability } from "../../../../src/internal/service/determinism/stateRule.ts"
 import { findingsFor } from "../../../../src/internal/service/legacy/capabilities.ts"
 import * as Registry from "../../../../src/internal/service/registry.ts"
-import * as TypedCluster from "../../../TypedCluster.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 
 const { Int, Record, String: Text, Struct } = Schema
 const ById = Record(Int, Text)

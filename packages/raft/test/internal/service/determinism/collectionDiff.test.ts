@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Equal, Hash, HashMap, HashSet, Option } from "effect"
 import type { Kind } from "../../../../src/internal/service/codec/schema/shape.ts"
 import { changesOf } from "../../../../src/internal/service/legacy/changes.ts"
-import { SeededRandom } from "../../../SeededRandom.ts"
+import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 /** Keys that all have the same hash. */
 class Key {

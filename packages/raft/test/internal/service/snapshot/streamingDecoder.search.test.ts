@@ -6,7 +6,7 @@ import * as ChunkPlan from "../../../../src/internal/service/snapshot/chunkPlan.
 import { JsonScanner } from "../../../../src/internal/service/snapshot/jsonScanner.ts"
 import * as StreamingEncoder from "../../../../src/internal/service/snapshot/streamingEncoder.ts"
 import * as StateMigrations from "../../../../src/internal/service/upgrade/stateMigrations.ts"
-import { SeededRandom } from "../../../SeededRandom.ts"
+import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

@@ -4,8 +4,8 @@ import { Context, Effect, Schedule, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import * as CommandCompatibility from "../../../../src/internal/service/upgrade/commandCompatibility.ts"
 import { fieldsOf, nameOf, uses } from "../../../../src/internal/service/upgrade/payloadFields.ts"
-import * as TypedCluster from "../../../TypedCluster.ts"
-import { logged } from "../../../TypedNodes.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
+import { logged } from "../../../clusters/TypedNodes.ts"
 
 const Add = Replicated.command({ payload: { amount: Schema.Int }, success: Schema.Int })
 const Double = Replicated.command({ payload: {}, success: Schema.Int })

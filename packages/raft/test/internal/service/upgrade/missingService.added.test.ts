@@ -3,7 +3,7 @@ import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { Locks, Raft, Replicated, ReplicatedRef } from "effect-raft"
-import * as TypedCluster from "../../../TypedCluster.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 
 const virtualTime = Layer.merge(RunningClock.layer, Logger.layer([]))
 

@@ -3,7 +3,7 @@ import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { Raft, Replicated } from "effect-raft"
-import * as TypedCluster from "../../../TypedCluster.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 
 const definition = { state: Schema.Int, commands: { Add: Replicated.command({}) }, queries: {} }
 class Kept extends Replicated.Service<Kept>()("test/Kept", definition) {}

@@ -3,8 +3,8 @@ import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, HashMap, Option, Schedule, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
-import * as TypedCluster from "../../../TypedCluster.ts"
-import { logged } from "../../../TypedNodes.ts"
+import * as TypedCluster from "../../../clusters/TypedCluster.ts"
+import { logged } from "../../../clusters/TypedNodes.ts"
 
 const Euros = Schema.HashMap(Schema.String, Schema.Int)
 const Order = Replicated.command({ payload: { id: Schema.String, euros: Schema.Int }, success: Schema.Int })

@@ -2,8 +2,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
-import * as TestNodes from "../../../TestNodes.ts"
-import * as TypedNodes from "../../../TypedNodes.ts"
+import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TypedNodes from "../../../clusters/TypedNodes.ts"
 
 const { seeded, until } = TestNodes
 const Add = Replicated.command({ payload: { amount: Schema.Int }, success: Schema.Int })

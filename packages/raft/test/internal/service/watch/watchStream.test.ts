@@ -11,7 +11,7 @@ import { TestClock } from "effect/testing"
 import { ChangeNotifier } from "../../../../src/internal/commands/changes/changeNotifier.ts"
 import { RerunBatch } from "../../../../src/internal/service/localQueries.ts"
 import * as WatchStream from "../../../../src/internal/service/watch/watchStream.ts"
-import { settle } from "../../../VirtualTime.ts"
+import { settle } from "../../../fixtures/VirtualTime.ts"
 
 /** The number of query runs. */
 let runs = 0

@@ -1,6 +1,6 @@
 /** Deduplication of warnings, and its memory bounds. */
 import { assert, it } from "@effect/vitest"
-import { collectGarbage } from "../../../../../raft/test/collectGarbage.ts"
+import { collectGarbage } from "../../../../../raft/test/fixtures/collectGarbage.ts"
 import { WarnOnce } from "../../../../src/internal/member/versions/warnOnce.ts"
 
 it("a warning shows a prefix, and statements with the same prefix are reported once", () => {

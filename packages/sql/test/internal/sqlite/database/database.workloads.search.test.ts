@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { add } from "../../../../../../test/fixtures/TestCounts.ts"
-import * as Seeds from "../../../../../raft/test/Seeds.ts"
+import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
 import type { Request } from "../../../../src/internal/statements/protocol/statement.ts"
 import { dumpOfFile } from "../../../dump.ts"
 import { command, OneDatabase, request } from "../../../OneDatabase.ts"

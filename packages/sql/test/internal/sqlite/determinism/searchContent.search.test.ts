@@ -1,7 +1,7 @@
 /** FTS5 tables with the `content` option behave as in plain SQLite, whatever else a member's connection has run. */
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
-import * as Seeds from "../../../../../raft/test/Seeds.ts"
+import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
 import type { Result } from "../../../../src/internal/sqlite/database/database.ts"
 import { findCorruption } from "../../../../src/internal/sqlite/files/integrity.ts"
 import { errcodeOf } from "../../../../src/internal/statements/errcode.ts"

@@ -4,7 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Cause, Cron, Effect, Exit, Layer, Logger, Schedule } from "effect"
 import { Raft, ReplicatedCron } from "effect-raft"
 import * as CronOverview from "effect-raft/shared/CronOverview"
-import { ids, minute, scenario, until } from "./CronCluster.ts"
+import { ids, minute, scenario, until } from "../clusters/CronCluster.ts"
 
 it.effect("each occurrence runs once, and nothing is written between occurrences", () =>
   scenario(() => ({}), function*(cluster, { started }) {

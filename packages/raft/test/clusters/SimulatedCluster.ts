@@ -8,7 +8,7 @@ import * as History from "@effect-raft/testing/History"
 import type * as Models from "@effect-raft/testing/Models"
 import { Context, Effect, HashMap, Option, Random, References, Schedule, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
-import { type Running, SimulatedCluster } from "../../testing/src/internal/testCluster/simulatedCluster.ts"
+import { type Running, SimulatedCluster } from "../../../testing/src/internal/testCluster/simulatedCluster.ts"
 
 /** The state machine: a map of named registers. */
 export class Registers extends Replicated.Service<Registers>()("test/Registers", {

@@ -1,7 +1,7 @@
 /** Tests a cron job while random nodes are killed. */
 import { assert, it } from "@effect/vitest"
 import { Array, Effect, Random } from "effect"
-import { ids, scenario, until } from "./CronCluster.ts"
+import { ids, scenario, until } from "../clusters/CronCluster.ts"
 
 const pause = Effect.flatMap(Random.nextIntBetween(0, 90_000), Effect.sleep)
 const job = { catchUp: "all", work: Effect.sleep("25 seconds") } as const

@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
-import * as TestClients from "./TestClients.ts"
-import * as TestNodes from "./TestNodes.ts"
+import * as TestClients from "../clusters/TestClients.ts"
+import * as TestNodes from "../clusters/TestNodes.ts"
 
 const { bytes, member, result, seeded } = TestNodes
 

@@ -14,7 +14,7 @@ import * as StateMachine from "effect-raft/StateMachine"
 import { Storage } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import * as VirtualTime from "./VirtualTime.ts"
+import * as VirtualTime from "../fixtures/VirtualTime.ts"
 
 export interface Node {
   readonly id: string

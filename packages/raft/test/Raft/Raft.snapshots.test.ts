@@ -5,9 +5,9 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as StateMachine from "effect-raft/StateMachine"
 import { Failed, type Storage, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
-import * as SaveAndRestore from "../src/internal/driver/snapshots/saveAndRestore.ts"
-import * as TestNodes from "./TestNodes.ts"
-import * as TypedNodes from "./TypedNodes.ts"
+import * as SaveAndRestore from "../../src/internal/driver/snapshots/saveAndRestore.ts"
+import * as TestNodes from "../clusters/TestNodes.ts"
+import * as TypedNodes from "../clusters/TypedNodes.ts"
 
 const { bytes, result, seeded, until } = TestNodes
 

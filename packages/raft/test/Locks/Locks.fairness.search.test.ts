@@ -8,7 +8,7 @@ import * as Raft from "effect-raft/Raft"
 import { Busy } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
-import * as OneFault from "./OneFault.ts"
+import * as OneFault from "../fixtures/OneFault.ts"
 
 type Cluster = TestCluster.ScenarioCluster<Locks.Locks>
 
