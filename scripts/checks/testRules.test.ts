@@ -61,3 +61,11 @@ it("a test's folder must exist in src", () => {
     "packages/a/test/wa/segment.test.ts:1: packages/a/src/wa does not exist"
   ])
 })
+
+it("a test may be in a folder named after its module, or next to its fixture", () => {
+  const allowed = ["src/Locks.ts", "test/Locks/Locks.test.ts", "test/data/rows.ts", "test/data/rows.test.ts"]
+  const files = [...allowed, "test/data/Locks.test.ts"]
+  assert.deepStrictEqual(violations(Object.fromEntries(files.map((file) => [`packages/a/${file}`, ""]))), [
+    "packages/a/test/data/Locks.test.ts:1: packages/a/src/data does not exist"
+  ])
+})

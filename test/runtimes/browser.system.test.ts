@@ -61,7 +61,7 @@ it.live("a bundled application can run a node", () =>
       (directory) => Effect.promise(() => rm(directory, { recursive: true }))
     )
     const lib = {
-      entry: join(import.meta.dirname, "runtimes/bundled/node.ts"),
+      entry: join(import.meta.dirname, "bundled/node.ts"),
       formats: ["es" as const],
       fileName: "node"
     }

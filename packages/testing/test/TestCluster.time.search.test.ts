@@ -4,7 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Random, Schema } from "effect"
 import { Replicated } from "effect-raft"
 
-class Links extends Replicated.Service<Links>()("test/fixtures/Links", {
+class Links extends Replicated.Service<Links>()("test/Links", {
   state: Schema.Record(Schema.String, Schema.Finite),
   commands: {
     Issue: Replicated.command({ payload: { key: Schema.String, millis: Schema.Int } }),
