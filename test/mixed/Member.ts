@@ -12,7 +12,8 @@ import { PersistedQueue } from "effect/persistence"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import * as AuditLog from "../../examples/audit/src/AuditLog.ts"
-import { Counter, state, withoutSql, withSql } from "./Services.ts"
+import { busyMachine } from "../fixtures/busyMachine.ts"
+import { Counter, state, withoutSql, withSql, writes } from "./Services.ts"
 
 export interface Settings {
   readonly id: string
@@ -36,7 +37,7 @@ const node = PersistedQueue.layer.pipe(
   Layer.provideMerge(Stores.layerStores()),
   Layer.provideMerge(Replicated.node(services, { id, cluster, bootstrap: members && { members } })),
   Layer.provide([FileStorage.layer({ directory: join(directory, "raft") }), TcpTransport.layer({ listen: address })]),
-  Layer.provide(RaftConfig.layer({ entriesKept: 5, requestTimeout: 60_000 }))
+  Layer.provide(RaftConfig.layer({ ...busyMachine, entriesKept: 5 }))
 )
 
 const mails = PersistedQueue.make({ name: "mails", schema: Schema.String })
@@ -49,6 +50,7 @@ const tasks = {
     Effect.flatMap(mails, (queue) => Effect.forEach(["a", "b", "c"], (mail) => queue.offer(mail, { id: mail })))
   ]),
   take: Effect.flatMap(mails, (queue) => queue.take(Effect.succeed)),
+  insert: writes.inserts,
   vacuum: withSql((sql) => sql`VACUUM`),
   state,
   withoutSql,
@@ -67,6 +69,8 @@ const serve = Effect.gen(function*() {
       Effect.tapError(Effect.logWarning),
       Effect.retry(Schedule.spaced(100)),
       Effect.map((result) => console.log(JSON.stringify([number, result]))),
+      // Without a result, the test would wait forever.
+      Effect.tapCause((cause) => Effect.map(Effect.logError(cause), () => process.exit(1))),
       run
     )
   })

@@ -8,6 +8,10 @@ import { createInterface } from "node:readline"
 import { programOf } from "../fixtures/programs.ts"
 import type { Settings, Tasks } from "./Member.ts"
 
+/** Names what has stalled, which the timeout of a whole test does not. */
+const orStalled = (describe: () => string) =>
+  Effect.timeoutOrElse({ duration: "3 minutes", orElse: () => Effect.die(new Error(`stalled: ${describe()}`)) })
+
 export const start = Effect.fnUntraced(function*(settings: Settings) {
   const child = spawn(process.execPath, [programOf("mixed"), JSON.stringify(settings)])
   const closed = once(child, "close")
@@ -23,14 +27,14 @@ export const start = Effect.fnUntraced(function*(settings: Settings) {
       child.stdin.write(`${JSON.stringify([++last, name])}\n`)
       const exited = closed.then(() => assert.fail(`${settings.id} exited during ${name}:\n${log}`))
       return (await Promise.race([once(lines, `result ${last}`), exited]))[0]
-    })
+    }).pipe(orStalled(() => `${name} on ${settings.id}:\n${log}`))
   return { settings, run, kill, log: () => log, pathOf: (name: string) => join(settings.directory, name) }
 })
 
 export type Member = Effect.Success<ReturnType<typeof start>>
 
 export const until = <A, E, R>(effect: Effect.Effect<A, E, R>, isMet: (value: A) => boolean) =>
-  Effect.repeat(effect, { until: isMet, schedule: Schedule.spaced(50) })
+  Effect.repeat(effect, { until: isMet, schedule: Schedule.spaced(50) }).pipe(orStalled(() => `${isMet}`))
 
 export const leaderOf = (members: ReadonlyArray<Member>) =>
   until(

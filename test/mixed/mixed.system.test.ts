@@ -56,15 +56,20 @@ const survivesKills = Effect.fnUntraced(function*(members: Array<Member>) {
   assert.deepInclude(yield* state, counts)
 })
 
-/** Pauses the SQLite processes of a member. Only SQL waits, on that member and in the client. */
-const isolatesSlowSql = Effect.fnUntraced(function*(member: Member) {
+/**
+ * Pauses the SQLite processes of a member. Only that member's SQL waits. Another member writes meanwhile, because the
+ * client may be connected to the paused one.
+ */
+const isolatesSlowSql = Effect.fnUntraced(function*(member: Member, other: Member) {
   const workers = execFileSync("ps", ["-Aww", "-o", "pid=,args="], { encoding: "utf8" }).split("\n")
     .filter((line) => line.includes(member.pathOf("app.db"))).map((line) => Number.parseInt(line))
-  const signal = (name: string) => Effect.sync(() => workers.forEach((pid) => process.kill(pid, name)))
+  // An idle reader may have ended since the listing.
+  const signal = (name: string) =>
+    Effect.forEach(workers, (pid) => Effect.ignore(Effect.try(() => process.kill(pid, name))))
   const query = yield* Effect.scoped(Effect.gen(function*() {
     yield* Effect.acquireRelease(signal("SIGSTOP"), () => signal("SIGCONT"))
     // The state machine itself waits for the database once per second of cluster time.
-    yield* Effect.replicateEffect(Effect.delay(writes.inserts, 400), 4)
+    yield* Effect.replicateEffect(Effect.delay(other.run("insert"), 400), 4)
     const query = yield* Effect.forkChild(member.run("state"))
     yield* Effect.replicateEffect(Effect.all([member.run("withoutSql"), withoutSql]), 3)
     assert.isUndefined(query.pollUnsafe())
@@ -141,8 +146,10 @@ it.live(
         yield* Locks.Locks.use((locks) => locks.Acquire({ name: "kept", millis: 3_600_000, at: 0 }))
         assert.strictEqual(yield* withSql((sql) => Stream.runCount(sql.unsafe(manyRows).stream)), 20_000)
         yield* survivesKills(members)
-        const follower = ((yield* leaderOf(members)) + 1) % 3
-        yield* isolatesSlowSql(members[follower]!)
+        const leader = yield* leaderOf(members)
+        const follower = (leader + 1) % 3
+        yield* isolatesSlowSql(members[leader]!, members[follower]!)
+        yield* isolatesSlowSql(members[follower]!, members[leader]!)
         members[follower] = yield* rebuildsOnePart(members[follower]!)
 
         for (const { run } of members) yield* run("snapshot")
@@ -161,5 +168,5 @@ it.live(
         yield* restoresBackup(fourth, members)
       }).pipe(Effect.provide(client))
     }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))),
-  280_000
+  600_000
 )
