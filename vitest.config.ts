@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os"
 import { sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { defineConfig } from "vitest/config"
+import { embeddedWorkers } from "./scripts/packaging/bundlePackage.ts"
 import { sampledSearches, type Tier, tierOf, tiers } from "./scripts/runners/tiers.ts"
 
 /** Only a run of the whole unit tier samples the searches. A run by name would otherwise find them twice. */
@@ -22,6 +23,8 @@ const filesOf = (tier: Tier): Array<string> => [
 ]
 
 export default defineConfig({
+  // Nodes in a test's own process start their workers as installed packages do, which takes a third of the time.
+  plugins: [embeddedWorkers],
   test: {
     projects: tiers.map((name) => ({ extends: true, test: { name, include: filesOf(name) } })),
     setupFiles: ["test/fixtures/seedMathRandom.ts"],

@@ -10,21 +10,22 @@ import * as Findings from "./findings.ts"
 
 const root = join(import.meta.dirname, "../..")
 
-/** An engine mutant and a storage mutant, each with the fastest layer that kills it. */
+/** An engine mutant and a storage mutant, each with the layer and the test that kill it. */
 const sample = [
-  ["older-term-commits-by-counting", "scripts"],
-  ["block-checksum-is-not-compared", "damage"]
+  ["older-term-commits-by-counting", "scripts", "packages/raft/test/scripts.test.ts"],
+  ["block-checksum-is-not-compared", "damage", "packages/storage/test/internal/wal/segment.test.ts"]
 ] as const
 
 it("a mutant is killed, and its file is restored afterwards", async () => {
   const bench = makeBench(root)
   // The rest of the suite checks that these tests pass without a mutant.
   for (const file of globSync("packages/*/test/**/*.test.ts", { cwd: bench.root })) bench.passing.add(file)
-  for (const [name, layer] of sample) {
+  for (const [name, layer, test] of sample) {
     const mutant = mutants.find((each) => each.name === name) ?? assert.fail(name)
     const before = readFileSync(join(bench.root, mutant.file), "utf8")
 
-    const row = await examine(bench, mutant, layersFor(mutant, [layer]), false)
+    const layers = layersFor(mutant, [layer]).map((each) => ({ ...each, files: [test] }))
+    const row = await examine(bench, mutant, layers, false)
 
     assert.deepStrictEqual(Findings.killedBy(row).map(([by]) => by), [layer], name)
     assert.strictEqual(readFileSync(join(bench.root, mutant.file), "utf8"), before)

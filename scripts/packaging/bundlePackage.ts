@@ -24,7 +24,7 @@ const workerIn = async (folder: string, format: Rolldown.ModuleFormat): Promise<
 }
 
 /** Replaces the modules that locate a worker's files with modules that contain its code. */
-const embeddedWorkers: Plugin = {
+export const embeddedWorkers: Plugin = {
   name: "embedded-workers",
   load: {
     filter: { id: /\/(?:workers\/workerSources|sqlite\/workerScript)\.ts$/ },

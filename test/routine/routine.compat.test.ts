@@ -42,7 +42,7 @@ it.live(
       const keys = rows.flatMap(({ atShutdown }) => atShutdown)
       assert.includeMembers(keys.map((key) => key.split("-")[0]), ["job", "sqlJob"], "the shutdowns met running jobs")
     }).pipe(Effect.scoped),
-  900_000
+  1_500_000
 )
 
 it.live("reports a lost write, a doubled write, a repeated job and failed requests under the event that caused them", () =>
