@@ -55,6 +55,7 @@ const gather = (state: State, now: number, stall: DiskStall, options: Options): 
   applier.tiedState.delayChunks(inputs)
   const isStalled = stall.isStalled(now)
   if (isStalled !== state.isStalled) inputs.push({ _tag: "DiskStalled", now, isStalled })
+  applier.assertStatus()
   const { isBlocked } = applier
   if (isBlocked !== (state.isBlocked === true)) inputs.push({ _tag: "Applied", now, index: applier.applied, isBlocked })
   const isLagging = applier.laggingParts.length > 0
