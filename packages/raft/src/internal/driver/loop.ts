@@ -52,11 +52,10 @@ export interface Options extends Outputs.Parts {
 const gather = (state: State, now: number, stall: DiskStall, options: Options): ReadonlyArray<Input> => {
   const { applier, commands, inbox, operations, reads } = options
   const inputs: Array<Input> = inbox.drain(now)
-  applier.tiedState.delayChunks(inputs)
+  applier.guard.tiedState.delayChunks(inputs)
   const isStalled = stall.isStalled(now)
   if (isStalled !== state.isStalled) inputs.push({ _tag: "DiskStalled", now, isStalled })
-  applier.assertStatus()
-  const { isBlocked } = applier
+  const { isBlocked } = applier.guard.status()
   if (isBlocked !== (state.isBlocked === true)) inputs.push({ _tag: "Applied", now, index: applier.applied, isBlocked })
   const isLagging = applier.laggingParts.length > 0
   if (isLagging !== (state.isLagging === true)) {
@@ -104,7 +103,7 @@ export const run = (options: Options): Effect.Effect<never, Fatal> => {
     const now = clock.now()
     const asleep = clock.slept - slept
     slept = clock.slept
-    const before = applier.tiedState.trackCommit(Engine.sleep(current.state, asleep))
+    const before = applier.guard.tiedState.trackCommit(Engine.sleep(current.state, asleep))
     // The wall clock may merely have been set forward, so do not count the jump against request timeouts.
     if (asleep > 0) { for (const { callers } of [commands, reads, operations]) callers.postpone(asleep) }
     execute(now, step(options, before, gather(before, now, stall, options)))

@@ -5,17 +5,14 @@ import * as Effect from "effect/Effect"
 import type { Index } from "../../engine/data/LogPosition.ts"
 import type { ApplyTarget } from "./applyTarget.ts"
 import type { DivergenceCheck } from "./health/divergenceCheck.ts"
-import type { ReplayCheck } from "./replay/replayCheck.ts"
+import type { ServingStatus } from "./servingStatus.ts"
 
 export interface Options {
   readonly machine: Pick<ApplyTarget, "discardReplies" | "holdReplies" | "notify">
   readonly check: Pick<DivergenceCheck, "compareSoon" | "quarantine">
-  readonly replay?: Pick<ReplayCheck, "isUnverified"> | undefined
   readonly lastAtStart: Index
   readonly lastApplied: () => Index
-  readonly isBlocked: () => boolean
-  /** Whether the typed services skip commands; see `stateFetch.ts`. */
-  readonly isFetching: () => boolean
+  readonly status: () => ServingStatus
   /** Wakes the loop. */
   readonly wake: () => void
 }
@@ -32,12 +29,11 @@ export class ReplyDelivery {
 
   /** Must be called after each batch. */
   deliver(): void {
-    const { isBlocked, isFetching, machine, replay } = this.options
+    const { machine, status } = this.options
     this.isHolding = this.mustHold
     if (this.isHolding) machine.holdReplies()
-    else if (this.wasQuarantined || isFetching() || (replay?.isUnverified === true && isBlocked())) {
-      machine.discardReplies()
-    } else machine.notify()
+    else if (this.wasQuarantined || status().replies === "Discard") machine.discardReplies()
+    else machine.notify()
   }
 
   /** Returns a task for the applier if a quarantine has started or ended, or if the held replies are decided. */
@@ -48,8 +44,8 @@ export class ReplyDelivery {
 
   /** No caller waits for the replies of a replay, so they are not held. */
   private get mustHold(): boolean {
-    const { isBlocked, isFetching, lastApplied, lastAtStart, replay } = this.options
-    return replay?.isUnverified === true && lastApplied() > lastAtStart && !isBlocked() && !isFetching()
+    const { lastApplied, lastAtStart, status } = this.options
+    return status().replies === "Hold" && lastApplied() > lastAtStart
   }
 
   private reportQuarantine(): Effect.Effect<void> {

@@ -15,9 +15,9 @@ import * as Sizes from "../../engine/data/Sizes.ts"
 import { isLeader, type State } from "../../engine/data/State.ts"
 import { firstKept, isSending } from "../../engine/rules/snapshots/Compaction.ts"
 import { type Fatal, MembershipError } from "../../RaftError.ts"
-import type { Applier } from "../driver/applier.ts"
 import { isSoleMember } from "../driver/health/stateHashes.ts"
 import type { AdminRequests } from "../driver/requests/adminRequests.ts"
+import type { StateGuard } from "../driver/stateGuard.ts"
 
 /** Whether the change adds a member that applies entries. */
 const addsState = ({ log }: State, change: Change): boolean => {
@@ -50,7 +50,7 @@ const [retryDelay, maxAttempts] = [50, 100] as const
 export const ensure = Effect.fnUntraced(function*(
   current: { readonly state: State },
   change: Change,
-  { replay, requiredSnapshot }: Pick<Applier, "replay" | "requiredSnapshot">,
+  { replay, requiredSnapshot }: Pick<StateGuard, "replay" | "requiredSnapshot">,
   operations: Pick<AdminRequests, "snapshot">
 ): Effect.fn.Return<void, Fatal | MembershipError> {
   if (!addsState(current.state, change)) return

@@ -189,10 +189,10 @@ const explanationOf =
         members: explanation.members.map((view) =>
           view.snapshot === undefined
             ? view
-            : { ...view, isSnapshotWithheld: isUntrustedFor(applier, current.state, view.id) }
+            : { ...view, isSnapshotWithheld: isUntrustedFor(applier.guard, current.state, view.id) }
         ),
         reasons: [...new Set(reasons.concat(misconfiguration ?? []))],
-        blocked: applier.blockedReason ?? null,
+        blocked: applier.guard.status().reason ?? null,
         ...misconfiguration !== undefined && { misconfiguration }
       }
     })
@@ -204,7 +204,7 @@ const exportChunk = (
   request: ChunkRequest
 ) =>
   Effect.suspend(() => {
-    if (applier.snapshotTrust === "Trusted") return exporter.read(request)
+    if (applier.guard.snapshotTrust === "Trusted") return exporter.read(request)
     const detail = "its state may have diverged, so it exports no snapshot; run `effect-raft alarms` for details"
     return Effect.fail(new Unreachable({ node, reason: "Refused", detail }))
   })
@@ -227,11 +227,11 @@ const watchStuck = (
     commandsIn: Deduplicate.peek
   })
 
-const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { parts, replay }: Loop.Options["applier"]) {
+const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { guard, parts }: Loop.Options["applier"]) {
   const { stuck } = yield* StateMachine
   return [
     yield* StateFiles.make(context),
-    replay?.run ?? Effect.never,
+    guard.replay?.run ?? Effect.never,
     watchStuck(context, yield* Storage, stuck, parts)
   ]
 })

@@ -51,6 +51,7 @@ export class CopyMarks {
     })
   }
 
+  /** Whether this node must run `Repair.verify` to confirm a copy. */
   get needsVerify(): boolean {
     return [...this.marks.values()].includes(unverified)
   }

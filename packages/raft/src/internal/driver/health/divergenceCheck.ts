@@ -12,13 +12,11 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
-import type { Membership } from "../../../engine/data/membership/Membership.ts"
 import * as Quorum from "../../../engine/data/Quorum.ts"
 import { Backoff } from "../../../shared/Backoff.ts"
 import type { KeptState } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { ApplyTarget } from "../applyTarget.ts"
-import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { ReplayCheck } from "../replay/replayCheck.ts"
 import type { Alarms } from "./alarms.ts"
@@ -30,21 +28,16 @@ import { type Message, messages } from "./hashMessages.ts"
 import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
 import { type HashReport, type MachineDivergence, MachineHashes, sole, soleMachine } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
-import { Quarantine } from "./quarantine.ts"
+import { type Options as QuarantineOptions, Quarantine } from "./quarantine.ts"
 import { membersOf } from "./stateHashes.ts"
 
-export interface Options extends MarkOptions {
-  readonly id: NodeId
-  readonly clock: EngineClock
+export interface Options extends MarkOptions, Omit<QuarantineOptions, "disputes" | "record"> {
   readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
   /** Persists `Disputes`, `CopyMarks`, `Quarantine` and `TiedState`. */
   readonly record?: Pick<OperatorStore, "read" | "write" | "writeLater">
-  readonly membership: () => Membership
   readonly notes: Notes
   /** The last log index, if this node is the leader. */
   readonly leaderLastIndex: () => Index | undefined
-  /** The last log index at startup. */
-  readonly lastAtStart: Index
   /** Captures the state for hashing; see `StateMachine`. */
   readonly keep: (() => KeptState | undefined) | undefined
   readonly isIdleSince?: ApplyTarget["isIdleSince"]
@@ -68,7 +61,7 @@ const startupBackoffLimits = { first: 100, longest: responseTimeout }
 
 /**
  * A node compares state hashes before it sends a snapshot. It waits for the result for this many milliseconds, plus
- * twice the duration of the last comparison. That is long enough to detect a mismatch; see `isDisputed`.
+ * twice the duration of the last comparison. That is long enough to detect a mismatch; see `Disputes.isDisputed`.
  */
 const snapshotTimeout = 3000
 
@@ -123,7 +116,7 @@ export class DivergenceCheck {
   private ownDivergedAt: Index = 0
   readonly disputes: Disputes
   readonly quarantine: Quarantine
-  private readonly marks: CopyMarks
+  readonly marks: CopyMarks
   /** Whether the next restore is that of another member's snapshot. */
   private isCopying = false
   /** The last index at which this node has started to hash its state. */
@@ -155,21 +148,11 @@ export class DivergenceCheck {
     return this.captureAt > this.lastApplied ? this.captureAt : never
   }
 
-  /** Whether this node's state is disputed after a hash mismatch; see `disputes.ts`. */
-  get isDisputed(): boolean {
-    return this.disputes.isDisputed
-  }
-
-  /** Like `isDisputed`, but ignores `member`, because that member has discarded its state. */
+  /** Like `Disputes.isDisputed`, but ignores `member`, because that member has discarded its state. */
   isDisputedWithout(member: NodeId): boolean {
-    if (!this.isDisputed) return false
+    if (!this.disputes.isDisputed) return false
     const parties = this.disputes.parties.filter((each) => each !== member)
     return parties.length > 1 && !this.hashes.areEqual(this.inUse, this.ownDivergedAt, parties)
-  }
-
-  /** Whether this node has copied another member's state, and must run `Repair.verify` to confirm the copy. */
-  get needsVerify(): boolean {
-    return this.marks.needsVerify
   }
 
   /**

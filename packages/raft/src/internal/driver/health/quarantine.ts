@@ -32,6 +32,7 @@ export interface Options {
   readonly alarms: Pick<Alarms, "raise">
   readonly record?: Pick<OperatorStore, "read" | "write">
   readonly membership: () => Membership
+  /** The last log index at startup. */
   readonly lastAtStart: Index
   readonly disputes: Pick<Disputes, "settleIfOnly">
 }

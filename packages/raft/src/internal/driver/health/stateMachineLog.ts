@@ -34,8 +34,6 @@ const maxNames = 3
 export class StateMachineLog {
   private readonly options: Options
   private lines: Array<Effect.Effect<void>> = []
-  /** Why the state machine has stopped applying entries. */
-  blocked: string | undefined
   private slowest: { readonly message: string; readonly at: number } | undefined
   /** When the state machine last blocked the event loop. */
   blockedLoopAt = Number.NEGATIVE_INFINITY
@@ -51,15 +49,8 @@ export class StateMachineLog {
     this.lines.push(Effect.logError(message, Cause.die(defect)))
   }
 
-  /** Records that the state machine is blocked until the node runs a version that can do `task`. */
-  recordBlocked(task: string, detail: string): void {
-    this.blocked = `the state machine cannot ${task}, and has stopped applying entries: ${detail}`
-    this.lines.push(Effect.logError(`${this.blocked}. The node still votes and stores the log`))
-  }
-
-  /** Records that a snapshot was restored, which supersedes all earlier entries. */
-  restored(): void {
-    this.blocked = undefined
+  recordBlocked(reason: string): void {
+    this.lines.push(Effect.logError(`${reason}. The node still votes and stores the log`))
   }
 
   /** Returns the milliseconds that commands or queries have taken since `startedAt`, and warns if they were slow. */
@@ -105,14 +96,10 @@ export class StateMachineLog {
     return Effect.all(lines, { discard: true })
   }
 
-  /** The current warnings, for operators. */
-  get warnings(): ReadonlyArray<string> {
-    const { blocked, slowest } = this
-    const ago = slowest === undefined ? 0 : Math.round((this.options.clock.now() - slowest.at) / 1000)
-    return [
-      ...blocked === undefined ? [] : [blocked],
-      ...slowest === undefined ? [] : [`${ago} s ago ${slowest.message}`]
-    ]
+  /** The latest slow work, for operators. */
+  get slowWarning(): string | undefined {
+    const { options: { clock }, slowest } = this
+    return slowest && `${Math.round((clock.now() - slowest.at) / 1000)} s ago ${slowest.message}`
   }
 }
 

@@ -43,17 +43,20 @@ export interface Options extends Parts {
   readonly members: () => ReadonlyArray<NodeId>
   readonly check: Pick<
     DivergenceCheck,
-    "awaitsComparison" | "compareSoon" | "isDisputedWithout" | "markAsCopy" | "needsVerify" | "onVerified"
+    "awaitsComparison" | "compareSoon" | "isDisputedWithout" | "markAsCopy" | "marks" | "onVerified"
   >
-  readonly applier: {
-    readonly lastApplied: () => Index
-    readonly isDiverged: () => boolean
-    /** Whether a snapshot from the leader waits to be restored. */
-    readonly isRestorePending: () => boolean
-    /** Runs an effect while the applier does not use the state machine. */
-    readonly exclusively: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
-    readonly onRestored: (position: LogPosition) => void
-  }
+  readonly applier: ApplierControl
+}
+
+/** A repair's access to the applier. */
+export interface ApplierControl {
+  readonly lastApplied: () => Index
+  readonly isDiverged: () => boolean
+  /** Whether a snapshot from the leader waits to be restored. */
+  readonly isRestorePending: () => boolean
+  /** Runs an effect while the applier does not use the state machine. */
+  readonly exclusively: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly onRestored: (position: LogPosition) => void
 }
 
 /** The delay between attempts, in milliseconds. It also applies between rebuilds if the state keeps diverging. */
@@ -262,9 +265,9 @@ export class Rebuild {
     yield* Effect.sleep(verifyDelay)
     // Wait until this node has caught up. Otherwise `verify` would time out, and each retry would add another scan.
     const isReady = applier.lastApplied() >= commit && !applier.isDiverged() && !applier.isRestorePending()
-    if (check.needsVerify && !(isReady && members().includes(current.state.id))) return
+    if (check.marks.needsVerify && !(isReady && members().includes(current.state.id))) return
     this.hasCopied.closeUnsafe()
-    if (!check.needsVerify) return
+    if (!check.marks.needsVerify) return
     const plan = this.mustVerify ? "run" : yield* planOf(this.options.repair)
     if (plan === "wait") return void this.hasCopied.openUnsafe()
     const verifiedAt = plan === "skip" ? applier.lastApplied() : yield* this.runVerify()
@@ -276,7 +279,7 @@ export class Rebuild {
     this.verifyBackoff.succeeded()
     if (this.hasCopied.isOpen()) return
     this.mustVerify = false
-    if (check.needsVerify) check.onVerified(verifiedAt)
+    if (check.marks.needsVerify) check.onVerified(verifiedAt)
   })
 
   /** Whether this node's snapshot may still contain a diverged state. */

@@ -3,12 +3,12 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { Index } from "../../../engine/data/LogPosition.ts"
-import type { Busy } from "../../../RaftError.ts"
 import * as Eager from "../../primitives/eager.ts"
 import { maxWorkMillis } from "../applyBatches.ts"
 import type { ApplyTarget } from "../applyTarget.ts"
 import type { EngineClock } from "../engineClock.ts"
 import type { StateMachineLog } from "../health/stateMachineLog.ts"
+import type { ServingStatus } from "../servingStatus.ts"
 import * as Readiness from "./readiness.ts"
 import type { Ready } from "./reads.ts"
 
@@ -17,12 +17,7 @@ export interface Options {
   readonly clock: EngineClock
   readonly log: Pick<StateMachineLog, "measure">
   readonly applied: () => Index
-  /** Whether the state may be served. If not, reads wait. */
-  readonly isReleased: () => boolean
-  /** Whether the node has stopped applying entries. Queries may still succeed, but the readiness probe must not. */
-  readonly isBlocked: () => boolean
-  /** The error that all reads currently fail with, if any. */
-  readonly rejection: () => Busy | undefined
+  readonly status: () => ServingStatus
 }
 
 export class ReadQueue {
@@ -42,30 +37,33 @@ export class ReadQueue {
   }
 
   /** Whether reads can be served or rejected. Reads that have timed out count too, so that they do not accumulate. */
-  private readonly isReady = ({ index, requests }: Ready): boolean =>
-    (index <= this.options.applied() && this.options.isReleased()) || this.options.rejection() !== undefined ||
-    requests.every(({ answer }) => answer === undefined)
+  private readonly isReady = ({ index, requests }: Ready): boolean => {
+    const { reads } = this.options.status()
+    const isDecided = reads === "Serve" ? index <= this.options.applied() : reads !== "Hold"
+    return isDecided || requests.every(({ answer }) => answer === undefined)
+  }
 
   /** Serves the reads whose index is applied. Queries change nothing, so one that throws fails only its caller. */
   readonly serve = Effect.fnUntraced({ self: this }, function*() {
-    const { applied, clock, isBlocked, log, machine, rejection } = this.options
+    const { applied, clock, log, machine, status } = this.options
     const ready = this.pendingReads.filter(this.isReady)
     this.pendingReads = this.pendingReads.filter((each) => !this.isReady(each))
     let yieldedAt = clock.now()
     let startedAt = yieldedAt
     for (const { requests, reads, validUntil } of ready) {
-      const error = rejection()
-      if (error !== undefined) {
-        for (const request of requests) reads.complete(request, Exit.fail(error))
+      const rule = status().reads
+      if (rule !== "Serve" && rule !== "Hold") {
+        for (const request of requests) reads.complete(request, Exit.fail(rule))
         continue
       }
       for (const request of requests) {
         if (request.answer === undefined) continue
-        if (Readiness.isProbe(request.query) && isBlocked()) {
+        const isProbe = Readiness.isProbe(request.query)
+        if (isProbe && status().isBlocked) {
           reads.complete(request, Exit.fail(Readiness.blocked))
           continue
         }
-        const result = Readiness.execute(machine, request.query, applied())
+        const result = isProbe ? Effect.void : machine.read(request.query, applied())
         const exit = Eager.hasSucceeded(result) ? result : yield* Effect.exit(result)
         const now = startedAt + log.measure(startedAt, () => [request.query])
         // Check the lease after the read, not before: the process may have been suspended in between.

@@ -1,6 +1,5 @@
 /** The readiness probe: waits until a node can serve queries. */
 import * as Effect from "effect/Effect"
-import type { Index } from "../../../engine/data/LogPosition.ts"
 import { Busy, type Fatal } from "../../../RaftError.ts"
 import type { RequestError } from "./requestErrors.ts"
 
@@ -8,13 +7,6 @@ import type { RequestError } from "./requestErrors.ts"
 const probe = Symbol("nothing")
 
 export const isProbe = (query: unknown): boolean => query === probe
-
-/** Executes a query, which may be the probe. */
-export const execute = (
-  machine: { readonly read: (query: unknown, applied: Index) => Effect.Effect<unknown> },
-  query: unknown,
-  applied: Index
-): Effect.Effect<unknown> => query === probe ? Effect.void : machine.read(query, applied)
 
 /** The delay between probes, in milliseconds. */
 const retryDelay = 100

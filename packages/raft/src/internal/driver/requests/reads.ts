@@ -56,8 +56,7 @@ export interface Ready {
 export interface ReadExecutor {
   /** The last entry that the state machine has applied. */
   readonly applied: Index
-  /** Whether the state machine is blocked and cannot apply entries. */
-  readonly isBlocked: boolean
+  readonly guard: { readonly status: () => { readonly isBlocked: boolean } }
   readonly read: (ready: Ready) => void
   readonly start: () => void
 }
@@ -206,14 +205,14 @@ export class Reads {
 
   /** The error for a read that timed out: no leader, no confirmation, or a lagging or blocked state machine. */
   private timeoutError({ index, isStale, isSubmitted }: ReadRequest): RequestError {
-    const { applied, isBlocked } = this.executor
+    const { applied, guard } = this.executor
     if (isStale === true) {
       const reason = `this node's state machine is busy, and has applied the log up to entry ${applied}`
       return new Busy({ kind: "Lagging", retryAfter: this.config.heartbeatInterval, reason })
     }
     if (isSubmitted !== true) return new NotLeader({ leader: undefined })
     if (index === undefined || index <= applied) return new Unknown({ position: undefined })
-    if (isBlocked) {
+    if (guard.status().isBlocked) {
       const reason = `this node has stopped applying its log after entry ${applied}, but the query needs entry ` +
         `${index}; run \`effect-raft explain\` for details`
       return new Busy({ kind: "Blocked", retryAfter: 1000, reason })

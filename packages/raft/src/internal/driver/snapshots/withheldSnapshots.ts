@@ -5,7 +5,7 @@ import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import { isVoter, isWitness } from "../../../engine/data/membership/Membership.ts"
 import type { InstallSnapshot } from "../../../engine/data/Message.ts"
 import { isLeader, type State } from "../../../engine/data/State.ts"
-import type { Applier } from "../applier.ts"
+import type { StateGuard } from "../stateGuard.ts"
 
 /**
  * The members that can report a state hash. Excludes `to`, witnesses, and members that are unresponsive, blocked or in
@@ -22,25 +22,25 @@ const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
     .map(({ id }) => id)
 }
 
-/** Whether the whole snapshot is withheld from a member. A witness receives no state. */
-export const isUntrustedFor = (applier: Pick<Applier, "withholdsSnapshot">, { log }: State, to: NodeId): boolean =>
-  applier.withholdsSnapshot && !isWitness(Log.membership(log), to)
+/** Whether the whole snapshot is withheld, because this node was outvoted. A witness receives no state. */
+export const isUntrustedFor = ({ snapshotTrust }: StateGuard, { log }: State, to: NodeId): boolean =>
+  (snapshotTrust === "Diverged" || snapshotTrust === "Unchecked") && !isWitness(Log.membership(log), to)
 
 /**
  * Whether a chunk is withheld from a member. The members compare their state hashes during the transfer, and only the
  * last chunk waits for the result. Releasing that chunk to a voter triggers `Repair.verify`; see `verifyOnSend.ts`.
  */
 export const isWithheld = (
-  applier: Pick<Applier, "awaitsComparison" | "onSnapshotReleased" | "withholdsSnapshot">,
+  guard: StateGuard,
   state: State,
   to: NodeId,
   { length, offset, snapshot }: InstallSnapshot
 ): boolean => {
   const membership = Log.membership(state.log)
   if (isWitness(membership, to)) return false
-  if (applier.withholdsSnapshot) return true
+  if (isUntrustedFor(guard, state, to)) return true
   const [peers, isLast] = [peersOf(state, to), offset + length >= snapshot.size]
-  if (applier.awaitsComparison(snapshot.index, peers)) return isLast
-  if (isLast && peers.length > 0 && isVoter(membership, to)) applier.onSnapshotReleased(snapshot)
+  if (guard.check.awaitsComparison(snapshot.index, peers)) return isLast
+  if (isLast && peers.length > 0 && isVoter(membership, to)) guard.rebuild?.verifyOnSend.request(snapshot)
   return false
 }

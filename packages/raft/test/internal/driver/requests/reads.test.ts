@@ -13,7 +13,7 @@ const make = (config = defaults, checkStaleness: StalenessCheck = () => undefine
   const count = { wakeups: 0, starts: 0 }
   const applier = {
     applied: 3,
-    isBlocked: false,
+    guard: { status: () => ({ isBlocked: false }) },
     read: (each: Ready) => void ready.push(each),
     start: () => void count.starts++,
     stop: (fatal: Fatal) => {
