@@ -8,13 +8,12 @@
 import * as Effect from "effect/Effect"
 import * as Entries from "../../Entries.ts"
 import { Foreign, type Loaded, type Storage, StorageError } from "../../Storage.ts"
-import * as TypedCommands from "../commands/changes/typedCommands.ts"
 import * as Deduplicate from "../commands/sessions/deduplicate.ts"
 
 type Service = Storage["Service"]
 
 /** Whether a command is for a service of this node. */
-type IsOwn = (command: Uint8Array) => boolean
+export type IsOwn = (command: Uint8Array) => boolean
 
 /** The maximum bytes of entries read in one call. The first command usually ends the check. */
 const maxReadBytes = 64 * 1024
@@ -43,6 +42,3 @@ export const guard = (storage: Service, isOwn: IsOwn): Service => ({
   ...storage,
   open: (identity) => Effect.tap(storage.open(identity), (loaded) => check(storage, loaded, isOwn))
 })
-
-/** `guard` for a node that runs only typed services. */
-export const guardTyped = (storage: Service): Service => guard(storage, TypedCommands.isTypedInLog)

@@ -1,8 +1,7 @@
-/** Hosts parts, with or without typed services: builds the node, its state machine, and the client of each service. */
+/** Composes parts, with or without typed services, into the state machine and clients that `serviceNode.ts` hosts. */
 import * as Clock from "effect/Clock"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Raft from "../../Raft.ts"
 import { RaftConfig } from "../../RaftConfig.ts"
@@ -10,17 +9,20 @@ import * as MetricSeries from "../../shared/MetricSeries.ts"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import { typedId } from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
-import { hasSnapshots, StateMachine } from "../../StateMachine.ts"
-import { Storage } from "../../Storage.ts"
-import * as ChangeNotifier from "../commands/changes/changeNotifier.ts"
+import { hasSnapshots, type StateMachine } from "../../StateMachine.ts"
+import type { Storage } from "../../Storage.ts"
+import type { ChangeNotifier } from "../commands/changes/changeNotifier.ts"
 import * as TypedCommands from "../commands/changes/typedCommands.ts"
 import { hosted } from "../commands/services/serviceList.ts"
-import { type ServiceKind, serviceKinds } from "../driver/peers/serviceKinds.ts"
-import * as ForeignLog from "../hosting/foreignLog.ts"
+import type { ServiceKind } from "../driver/peers/serviceKinds.ts"
+import { nodeMachineOf } from "../hosting/serviceMachine.ts"
 import * as ServiceNode from "../hosting/serviceNode.ts"
 import * as Attachment from "../primitives/attachment.ts"
 import type { ServedPart } from "../remote/server/partCalls.ts"
+import * as Codecs from "../service/codec/codecs.ts"
+import type { HostedService, HostedServices } from "../service/multiService.ts"
 import type { NodeLayer } from "../service/serviceDefinition.ts"
+import * as StateMigrations from "../service/upgrade/stateMigrations.ts"
 import { ApplyQueue } from "./applyQueue.ts"
 import { idIn, maxIdBytes } from "./commandFormat.ts"
 import type { Definition } from "./contract.ts"
@@ -73,7 +75,6 @@ const machineOf = Effect.fnUntraced(function*(
   return { machine: MixedMachine.make({ typed, queues, router, replayLimit }), queues, router, replayLimit }
 })
 
-/** Wraps the storage, so that opening it also binds the parts' disks to its log. */
 const binding = (storage: Storage["Service"], parts: ReadonlyArray<HostedPart>): Storage["Service"] => ({
   ...storage,
   open: (identity) =>
@@ -98,10 +99,9 @@ const kindsOf = (parts: ReadonlyArray<HostedPart>, hasTyped: boolean): ReadonlyA
   ...new Set(parts.map(kindOf))
 ]
 
-/** Starts a node. Returns its services by their keys. */
-const start = Effect.fnUntraced(function*(
+const open = Effect.fnUntraced(function*(
   all: ReadonlyArray<AnyDefinition>,
-  typed: ServiceNode.TypedServices | undefined,
+  typed: HostedServices | undefined,
   options: Raft.Options
 ) {
   const labels = { cluster: options.cluster ?? "raft", node: options.id }
@@ -112,54 +112,53 @@ const start = Effect.fnUntraced(function*(
       Effect.map(definition.open, (each) => ({ ...each, definition, part: new HostedPart(definition, each) }))
   )
   const parts = opened.map(({ part }) => part)
-  const ofTyped = typed && (yield* typed.machine)
+  const ofTyped = typed && (yield* nodeMachineOf(typed))
   const { machine, queues, replayLimit, router } = yield* annotated(machineOf(ofTyped, parts))
   const owns = isOwn(parts, typed !== undefined)
   hosted.attach(machine, { order: ofTyped && hosted.find(ofTyped)?.order, parts: all.map(({ id }) => id), isOwn: owns })
-  const feed = new ChangeNotifier.ChangeNotifier()
-  const withFeed = Effect.provideService(ChangeNotifier.Current, feed)
-  const own = all.reduce((sum, { attributes }) => ({ ...sum, ...attributes }), { ...options.attributes })
-  const storage = ForeignLog.guard(yield* Storage, owns)
-  const node = yield* Raft.make({ forwards: true, ...options, attributes: typed?.advertise(own) ?? own }).pipe(
-    Effect.provideService(StateMachine, serviceKinds.attach(machine, kindsOf(parts, typed !== undefined))),
-    Effect.provideService(Storage, binding(typed?.guard(storage) ?? storage, parts)),
-    withFeed
-  )
-  for (const part of parts) yield* Effect.forkScoped(annotated(part.confirm(node)))
-  yield* MetricSeries.publish(labels, opened.flatMap(({ metrics = [] }) => metrics))
-  if (replayLimit !== undefined) yield* Effect.forkScoped(replayLimit.run(node.snapshot))
 
-  const host = { raft: node, feed, router, requestTimeout: (yield* RaftConfig).requestTimeout }
-  const raft = PartAccess.exposed(host, queues)
-  const withRaft = Effect.provideService(Raft.Raft, raft)
-  const connected = typed && (yield* typed.connect(PartAccess.gateOf(host, typedId)).pipe(withRaft, withFeed))
-  const services = new Map<string, unknown>([[Raft.Raft.key, raft], ...connected?.clients ?? []])
-  const described = [...connected?.described ?? []]
-  const servedParts = new Map<string, ServedPart>()
-  for (const { connect, definition, part } of opened) {
-    const { client, onRequest, served } = yield* annotated(withRaft(connect(PartAccess.accessOf(host, part))))
-    services.set(definition.provides.key, client)
-    part.onRequest = onRequest
-    if (served !== undefined) servedParts.set(part.id, yield* Serving.make(host, part, served))
-  }
-  yield* withFeed(ServiceNode.serve(raft, described, servedParts))
-  return services
+  const connectAll = Effect.fnUntraced(function*(node: Raft.Raft["Service"], feed: ChangeNotifier) {
+    for (const part of parts) yield* Effect.forkScoped(annotated(part.confirm(node)))
+    yield* MetricSeries.publish(labels, opened.flatMap(({ metrics = [] }) => metrics))
+    if (replayLimit !== undefined) yield* Effect.forkScoped(replayLimit.run(node.snapshot))
+
+    const host = { raft: node, feed, router, requestTimeout: (yield* RaftConfig).requestTimeout }
+    const raft = PartAccess.exposed(host, queues)
+    const withRaft = Effect.provideService(Raft.Raft, raft)
+    const clients = new Map<string, unknown>()
+    const servedParts = new Map<string, ServedPart>()
+    for (const { connect, definition, part } of opened) {
+      const { client, onRequest, served } = yield* annotated(withRaft(connect(PartAccess.accessOf(host, part))))
+      clients.set(definition.provides.key, client)
+      part.onRequest = onRequest
+      if (served !== undefined) servedParts.set(part.id, yield* Serving.make(host, part, served))
+    }
+    return { raft, typedGate: PartAccess.gateOf(host, typedId), clients, served: servedParts }
+  })
+  return {
+    machine,
+    kinds: kindsOf(parts, typed !== undefined),
+    isOwn: owns,
+    attributes: all.reduce((sum, { attributes }) => ({ ...sum, ...attributes }), {}),
+    bind: (storage) => binding(storage, parts),
+    connect: connectAll
+  } satisfies ServiceNode.Opened
 })
 
-const host: ServiceNode.Host = <Self>(layers: ReadonlyArray<NodeLayer<never>>, options: Raft.Options) => {
+/** The only running typed service of a node with parts, once all its typed services are retired. */
+const placeholder = (): HostedService => {
+  const definition = { id: "effect-raft/None", state: Schema.Null, commands: {}, queries: {} }
+  const service = { ...definition, codecs: Codecs.make(definition) }
+  const snapshots = StateMigrations.make(service, [])
+  return { described: service, initial: null, handlers: {}, snapshots, due: undefined, onDue: undefined }
+}
+
+const compose: ServiceNode.Compose = (layers, options) => {
   const parts = layers.flatMap((layer) => definitions.find(layer) ?? [])
   const others = layers.filter((layer) => definitions.find(layer) === undefined)
-  const typed = others.length === 0 ? undefined : ServiceNode.typedServices(others, options)
-  checkNames(parts, typed?.ids ?? [])
-  return Layer.fromBuildMemo((memoMap, scope) =>
-    start(parts, typed, options).pipe(
-      // `makeUnsafe` is safe here, because the compiler has checked each service against its definition.
-      Effect.map((services) => Context.makeUnsafe<Self | Raft.Raft>(services)),
-      // Provide this build's memo map explicitly. Under `Layer.fresh`, the context still has the outer memo map.
-      Effect.provideService(Layer.CurrentMemoMap, memoMap),
-      Scope.provide(scope)
-    )
-  )
+  const typed = others.length === 0 ? undefined : ServiceNode.servicesOf(others, placeholder)
+  checkNames(parts, typed ? [typed.first, ...typed.others].map(({ described }) => described.id) : [])
+  return { typed, open: open(parts, typed, options) }
 }
 
 /** Creates the layer constructor for a part. */
@@ -170,8 +169,11 @@ export const layerOf = <Self>(definition: AnyDefinition): NodeLayer<Self> => {
   }
   // A state machine without a node has no scope, so its resources last as long as the process.
   const opened = Effect.suspend(() => Effect.orDie(Scope.provide(definition.open, Scope.makeUnsafe())))
-  const layer: NodeLayer<Self> = Object.assign((options: Raft.Options) => host<Self>([layer], options), {
-    machine: Effect.map(opened, ({ machine }) => machine)
-  })
-  return ServiceNode.hosts.attach(definitions.attach(layer, definition), host)
+  const layer: NodeLayer<Self> = Object.assign(
+    (options: Raft.Options) => ServiceNode.together<Self>([layer], options),
+    {
+      machine: Effect.map(opened, ({ machine }) => machine)
+    }
+  )
+  return ServiceNode.withParts.attach(definitions.attach(layer, definition), compose)
 }

@@ -1,0 +1,106 @@
+/** Connects typed services to a running node: a local client for each, and its description for remote clients. */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import type * as Raft from "../../Raft.ts"
+import { RaftConfig } from "../../RaftConfig.ts"
+import type { Busy, Fatal, NotLeader } from "../../RaftError.ts"
+import type { ChangeNotifier } from "../commands/changes/changeNotifier.ts"
+import * as CallSpans from "../observability/tracing/callSpans.ts"
+import { firstIn, isEnabled } from "../primitives/serviceCapabilities.ts"
+import * as TypedClient from "../service/localClient.ts"
+import { type HostedService, type HostedServices, optionsOf, prefixOf } from "../service/multiService.ts"
+import type * as Machine from "../service/stateMachine.ts"
+import { diagnoseLater } from "../service/upgrade/missingService.ts"
+import * as ChangeStream from "../service/watch/changeStream.ts"
+import * as ClientStreams from "../service/watch/clientStreams.ts"
+import * as WatchScheduler from "../service/watch/watchScheduler.ts"
+import * as WatchStream from "../service/watch/watchStream.ts"
+import * as PendingService from "./pendingService.ts"
+
+/** Filters the node's change feed down to one service. */
+const sourceOf = (
+  feed: ChangeNotifier,
+  parts: HostedServices,
+  part: HostedService,
+  codecs: Machine.Options["codecs"]
+): ChangeStream.Source => {
+  const tags = new Map(Object.keys(part.described.commands).map((tag) => [prefixOf(part, parts) + tag, tag]))
+  return { feed, read: TypedClient.changeOf(part.described, codecs, (name) => tags.get(name)) }
+}
+
+/** Delays a service's commands until all members run the service. */
+export interface Gate {
+  readonly isOpen: () => boolean
+  /** Waits until the gate is open, for up to `requestTimeout`. */
+  readonly wait: Effect.Effect<void, Busy | Fatal | NotLeader>
+}
+
+const gated = Effect.fnUntraced(function*(propose: TypedClient.Propose, { isOpen, wait }: Gate) {
+  // Fork outside the node's scope: an interrupted fiber would never resume its caller. `wait` ends when the node stops.
+  const run = Effect.runForkWith(yield* Effect.context<never>())
+  const proposeWhenOpen: TypedClient.Propose = (command, applied) =>
+    Effect.suspend(() => isOpen() ? propose(command, applied) : Effect.andThen(wait, propose(command, applied)))
+  const { submit: submitNow } = propose
+  if (submitNow === undefined) return proposeWhenOpen
+  const submit: TypedClient.Propose["submit"] = (command, resume, applied) =>
+    isOpen()
+      ? submitNow(command, resume, applied)
+      : void run(Effect.map(Effect.exit(proposeWhenOpen(command, applied)), resume))
+  return Object.assign(proposeWhenOpen, { submit })
+})
+
+/** Returns a function that checks whether the cluster has enabled a service. It runs for every command. */
+const enabledIn = (feed: ChangeNotifier, parts: HostedServices, part: HostedService) => {
+  let agreed: ReadonlyArray<string> | undefined
+  let isOpen = true
+  return (): boolean => {
+    if (feed.agreed === agreed) return isOpen
+    agreed = feed.agreed
+    isOpen = isEnabled(part.described.id, agreed) || (part === parts.first && firstIn(agreed) === undefined)
+    return isOpen
+  }
+}
+
+interface Node {
+  readonly raft: Raft.Raft["Service"]
+  readonly feed: ChangeNotifier
+  readonly propose: TypedClient.Propose
+  /** Delays the commands of all typed services, if they share the node with parts. */
+  readonly gate: Gate | undefined
+}
+
+export const connect = Effect.fnUntraced(function*(parts: HostedServices, node: Node, options: Raft.Options) {
+  const { feed, gate, raft } = node
+  const { codecs } = optionsOf(parts)
+  const watchable = { feed, read: raft.read, watches: WatchScheduler.of({ feed, read: raft.read }) }
+  const { requestTimeout } = yield* RaftConfig
+  const propose = gate === undefined ? node.propose : yield* gated(node.propose, gate)
+
+  const connectOne = Effect.fnUntraced(function*(part: HostedService) {
+    const { id } = part.described
+    const prefix = prefixOf(part, parts)
+    const isOpen = enabledIn(feed, parts, part)
+    const timeout = PendingService.failAfter(
+      raft,
+      requestTimeout,
+      `${id} is unavailable until all members run it${part.isDefault ? ", and the cluster is finalized" : ""}`,
+      diagnoseLater(part.described, parts.first.described)
+    )
+    const wait = Effect.raceFirst(feed.until(isOpen), timeout)
+    const callOf = CallSpans.ofService(id, "internal", CallSpans.attributesOf(options))
+    const access = { propose: yield* gated(propose, { isOpen, wait }), read: raft.read }
+    const source = sourceOf(feed, parts, part, codecs)
+    const client = ClientStreams.attach(TypedClient.make(part.described, codecs, access, prefix, callOf), {
+      watch: (watched) =>
+        Stream.mapEffect(
+          WatchStream.results(watchable, { ...watched, tag: prefix + watched.tag }),
+          TypedClient.queryCompletion(part.described.queries[watched.tag])
+        ),
+      changes: (after) =>
+        PendingService.failOnWitness(raft, ChangeStream.stream(after, (from) => ChangeStream.next(source, from)))
+    })
+    const isReady = () => gate?.isOpen() !== false && isOpen()
+    return { id, client, served: { ...part.described, codecs, prefix, changes: source, isReady } }
+  })
+  return yield* Effect.forEach([parts.first, ...parts.others], connectOne)
+})

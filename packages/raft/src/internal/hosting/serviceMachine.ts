@@ -1,0 +1,107 @@
+/** Builds the state machine of the typed services of a node. */
+import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
+import { HandlerObserver } from "../../shared/HandlerObserver.ts"
+import * as Text from "../../shared/Text.ts"
+import { StateMachine } from "../../StateMachine.ts"
+import type { Storage } from "../../Storage.ts"
+import { isTypedInLog } from "../commands/changes/typedCommands.ts"
+import { hosted } from "../commands/services/serviceList.ts"
+import { ServiceOrder } from "../commands/services/serviceOrder.ts"
+import { withGuardedLoggers } from "../primitives/safeLoggers.ts"
+import { firstCapability } from "../primitives/serviceCapabilities.ts"
+import { findInitialLoss, warningsOf } from "../service/determinism/initialState.ts"
+import { capabilities, unneededBy } from "../service/legacy/capabilities.ts"
+import { commandsOf, defaultCapabilities, type HostedServices, optionsOf, prefixOf } from "../service/multiService.ts"
+import { observed } from "../service/observedHandlers.ts"
+import type { Description } from "../service/serviceDefinition.ts"
+import * as Machine from "../service/stateMachine.ts"
+import { readsTime } from "../service/timeReaders.ts"
+import * as CommandCompatibility from "../service/upgrade/commandCompatibility.ts"
+import * as CommandFallback from "../service/upgrade/commandFallback.ts"
+import { sourcesOf } from "../service/upgrade/handlerSources.ts"
+import * as ReorderedMembers from "../service/upgrade/reorderedMembers.ts"
+
+export const commandsIn = (parts: HostedServices) => CommandCompatibility.commandsOf(commandsOf(parts))
+
+const initialLossesOf = ({ first, others }: HostedServices) =>
+  [first, ...others].flatMap((part) => findInitialLoss(part) ?? [])
+
+/**
+ * Wraps the storage, so that a new cluster fails to start if a union in the state schema would drop a field of the
+ * initial state. A node with existing data still starts, because it must replay its log.
+ */
+export const guardNewCluster = (storage: Storage["Service"], parts: HostedServices): Storage["Service"] => {
+  const [lost] = initialLossesOf(parts)
+  if (lost === undefined) return storage
+  const reject = Effect.die(new TypeError(`${lost}, or omit the field`))
+  return {
+    ...storage,
+    open: (identity) =>
+      Effect.tap(storage.open(identity), ({ hardState, log }) => hardState.term + log.last === 0 ? reject : Effect.void)
+  }
+}
+
+/** Creates one node's state machine. Warns if an initial state does not round-trip through a snapshot. */
+export const machineOf = Effect.fnUntraced(function*(parts: HostedServices, recordsFirst: boolean) {
+  const services = [parts.first, ...parts.others]
+  for (const warning of services.flatMap(warningsOf)) yield* Effect.logWarning(warning)
+  const order = new ServiceOrder({
+    listed: parts.first.described.id,
+    running: new Map(services.map(({ described: { commands, id } }) => [id, Object.keys(commands)])),
+    retired: parts.retired,
+    retiredFirst: parts.retiredFirst
+  })
+  const options = optionsOf({ ...parts, order }, Effect.runSyncWith(yield* Effect.context<never>()))
+  const { codecs, id, nameOf = (tag: string) => `${id}.${tag}` } = options
+  const commands = commandsIn(parts)
+  const checked = { first: id, commands, codecs, nameOf }
+  const machine = Machine.make(
+    {
+      ...options,
+      handlers: observed(options.handlers, yield* HandlerObserver),
+      trackRollouts: CommandFallback.trackRollouts(commands),
+      recordsFirst,
+      sources: sourcesOf(services),
+      readsTime: readsTime(services),
+      deferred: defaultCapabilities(parts),
+      beforeRestore: (agreed) => order.restoring(agreed),
+      losesInitialField: initialLossesOf(parts).length > 0
+    },
+    (yield* Machine.NormalizesStates) ? unneededBy(services) : capabilities
+  )
+  return StateMachine.of({
+    ...hosted.attach(machine, { order, parts: [], isOwn: isTypedInLog }),
+    checkFor: (others, agreed) => ReorderedMembers.checkFor(checked, order.tags, others, agreed)
+  })
+}, withGuardedLoggers)
+
+/** Like `machineOf`, but also advertises the first service. */
+export const nodeMachineOf = (parts: HostedServices) =>
+  Effect.map(
+    machineOf(parts, true),
+    (machine) =>
+      StateMachine.of({
+        ...machine,
+        abilities: [firstCapability(parts.first.described.id), ...machine.abilities ?? []]
+      })
+  )
+
+export const describe = (parts: HostedServices): Description => {
+  const { codecs } = optionsOf(parts)
+  return {
+    machine: machineOf(parts, false),
+    services: [...[parts.first, ...parts.others].map((part) => part.described.id), ...parts.retired]
+      .map((id) => ({ id, isRetired: parts.retired.includes(id) })),
+    payloads: Record.map(commandsOf(parts), ({ payload }) => payload),
+    commands: commandsOf(parts),
+    queries: Object.fromEntries(
+      [parts.first, ...parts.others].flatMap((part) =>
+        Object.entries(part.described.queries).map(([tag, query]) => [prefixOf(part, parts) + tag, query])
+      )
+    ),
+    isError: Machine.isExpectedError,
+    encodeCommand: (tag, payload) => Text.encode(codecs.encodeCommand(tag, payload)),
+    attributes: CommandCompatibility.withCommands(commandsIn(parts))
+  }
+}
