@@ -114,7 +114,7 @@ const databaseInsteadOfLog = (path: string, inspected: Result.Result<Inspection.
  * files were deleted.
  */
 const withProcedure = (error: OfBackup): OfBackup => {
-  if (error._tag !== "NotAStorage" || !error.detail.includes("neither a log")) return error
+  if (error._tag !== "NotAStorage" || error.isEmpty !== true) return error
   const { message, path } = error
   const wasUsed = isFile(path) ? hasLock(path) : readdirSync(path).some((name) => /(?:^|-)lock$/.test(name))
   const text = [

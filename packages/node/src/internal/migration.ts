@@ -1,7 +1,7 @@
 /** Runs a migrator on one node at a time. */
 import * as Locks from "effect-raft/Locks"
 import * as Raft from "effect-raft/Raft"
-import type { RequestError } from "effect-raft/Replicated"
+import { MissingService } from "effect-raft/shared/MissingService"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -24,13 +24,6 @@ const fenced = <E, R>(migrate: Effect.Effect<unknown, E, R>, stopNode: Effect.Ef
       )
   )
 
-/**
- * Whether the cluster has never had locks, and a member is known to run a release without them. A rolling deploy
- * replaces that member only after this node has started. A member that is merely unreachable does not count.
- */
-const predatesLocks = (error: RequestError | Locks.Lost): boolean =>
-  error._tag === "Busy" && error.kind === "ServicePending" && error.message.includes("does not advertise the service")
-
 /** The result of Kysely's migrator, which returns its error. It has no `results` if it fails before any migration. */
 const isKyselyResult = Schema.is(Schema.Struct({
   error: Schema.Unknown,
@@ -45,6 +38,7 @@ const checkResult = (result: unknown): Effect.Effect<void> => {
   if (name === undefined && !(error instanceof Error)) return Effect.void
   const reason = error instanceof Error ? error.message : String(error)
   // An older release must start on a newer schema: after a rollback, or if it restarts during a rolling deploy.
+  // Kysely reports this case only as text.
   const missing = /^corrupted migrations: previously executed migration (.+) is missing$/.exec(reason)?.[1]
   if (missing !== undefined) {
     return Effect.logWarning(
@@ -77,7 +71,9 @@ export const run = Effect.fnUntraced(function*<E, R>(
       const error = result.failure
       if (error._tag === "Fatal") return yield* error
       if (hasStarted) return yield* new Locks.Lost({ lock })
-      if (predatesLocks(error)) {
+      // The cluster has never had locks, and a member is known to run a release without them. A rolling deploy replaces
+      // that member only after this node has started. A member that is merely unreachable does not count.
+      if (error instanceof MissingService) {
         hasStarted = true
         yield* Effect.logWarning(`${id} runs the migrations without the lock, because a member hosts no locks yet`)
         return yield* migrator

@@ -52,7 +52,10 @@ export const useImport = "To start a cluster from a dump, use `effect-raft sql i
 const replacedBytes = "Warning: a text contains U+FFFD, which may replace bytes that are not valid UTF-8. "
   + "For the exact bytes, select CAST(column AS BLOB)"
 
-/** Returns the message for an error, with the next step. */
+/**
+ * Returns the message for an error, with the next step. A member's rejection has only a text and a SQLite error code,
+ * which several causes share. The text therefore selects some of the advice, but never the outcome or the exit code.
+ */
 export const describe = (error: RunError): string => {
   if (error._tag === "OutputFailed") return "the output was closed"
   if (error._tag === "InvalidCommand") return escaped(error.message)

@@ -7,6 +7,7 @@
 import type { LogPosition } from "effect-raft/engine"
 import type { HistoryEvent } from "effect-raft/Raft"
 import type { Unreachable } from "effect-raft/RaftError"
+import { madeVoter } from "effect-raft/shared/ChangeEvents"
 import type { TransportError } from "effect-raft/Transport"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -23,12 +24,10 @@ const participationKinds: ReadonlyArray<string> = ["started", "stopped", "failed
 
 /**
  * Whether the event proves that the node has participated. A node's own events may be lost, so its promotion also
- * counts: a node becomes a voter only after it has caught up. Stored events name that node only in their message.
+ * counts: a node becomes a voter only after it has caught up.
  */
 const provesParticipation = ({ kind, message, node }: HistoryEvent, id: LogPosition.NodeId): boolean =>
-  (node === id && participationKinds.includes(kind))
-  || message === `${id} was promoted to voter`
-  || (message.startsWith(`${id} was added at `) && !message.endsWith(" as a learner"))
+  (node === id && participationKinds.includes(kind)) || madeVoter(message, id)
 
 /** Timeout for fetching a member's history, in milliseconds. */
 const historyTimeout = 2000

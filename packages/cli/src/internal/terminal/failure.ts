@@ -16,7 +16,12 @@ import * as Data from "effect/Data"
  * @category errors
  * @since 0.1.0
  */
-export class Failure extends Data.TaggedError("Failure")<{ readonly code: 1 | 2; readonly sentence?: string }> {}
+export class Failure extends Data.TaggedError("Failure")<{
+  readonly code: 1 | 2
+  readonly sentence?: string
+  /** The argument of `nothingChanged`, for use in another message. */
+  readonly reason?: string
+}> {}
 
 /**
  * Creates the failure for a request that was rejected without any change (exit code 2).
@@ -25,7 +30,7 @@ export class Failure extends Data.TaggedError("Failure")<{ readonly code: 1 | 2;
  * @since 0.1.0
  */
 export const nothingChanged = (reason: string): Failure =>
-  new Failure({ code: 2, sentence: `Nothing was changed: ${reason}` })
+  new Failure({ code: 2, sentence: `Nothing was changed: ${reason}`, reason })
 
 /**
  * Any error that a subcommand can fail with.

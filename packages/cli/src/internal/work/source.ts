@@ -72,4 +72,4 @@ export const targetOf = Effect.fnUntraced(
 )
 
 export const messageOf = (error: { readonly message: string }): string =>
-  error instanceof Failure ? (error.sentence ?? "").replace(/^Nothing was changed: /, "") : error.message
+  error instanceof Failure ? error.reason ?? error.sentence ?? "" : error.message

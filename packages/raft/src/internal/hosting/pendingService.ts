@@ -3,13 +3,15 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Raft, RaftStatus } from "../../Raft.ts"
 import { Busy, NotLeader } from "../../RaftError.ts"
+import { MissingService } from "../../shared/MissingService.ts"
 import type { OtherMember } from "../../StateMachine.ts"
+import type { Diagnosis } from "../service/upgrade/missingService.ts"
 
 /** The retry delay suggested to callers, in milliseconds. */
 const retryAfter = 1000
 
 /** Returns why the service must wait for this member; undefined if the member's peer metadata shows no cause. */
-type Diagnose = (member: OtherMember) => string | undefined
+type Diagnose = (member: OtherMember) => Diagnosis | undefined
 
 /** A blocked node does not apply the entry that enables the service, so waiting does not help. */
 const failIfBlocked = (raft: Raft["Service"]) =>
@@ -53,11 +55,13 @@ export const failAfter = Effect.fnUntraced(
     yield* failIfBlocked(raft)
     const { id, members } = yield* raft.status
     const peers = yield* raft.peers
-    const causes = members.filter((member) => member.id !== id && member.isWitness !== true).flatMap((member) => {
+    const others = members.filter((member) => member.id !== id && member.isWitness !== true)
+    const causes = others.flatMap<Diagnosis>((member) => {
       const peer = peers.find((each) => each.id === member.id)
-      return peer === undefined ? `${member.id} is not connected` : diagnose?.(peer) ?? []
+      return peer === undefined ? { reason: `${member.id} is not connected` } : diagnose?.(peer) ?? []
     })
-    const reason = causes.length === 0 ? summary : `${summary}: ${causes.join("; ")}`
-    return yield* Effect.fail(new Busy({ kind: "ServicePending", retryAfter, reason }))
+    const reason = causes.length === 0 ? summary : `${summary}: ${causes.map((cause) => cause.reason).join("; ")}`
+    const Pending = causes.some(({ isMissing }) => isMissing) ? MissingService : Busy
+    return yield* Effect.fail<Busy>(new Pending({ kind: "ServicePending", retryAfter, reason }))
   }
 )

@@ -51,7 +51,7 @@ export const inspect = Effect.fnUntraced(function*(path: string) {
     const problems = problemsOf(result)
     if (problems === "" || problems === previous) {
       return (yield* Effect.fromResult(result)) ??
-        (yield* new NotAStorage({ path, detail: "it contains neither a log nor a snapshot" }))
+        (yield* new NotAStorage({ path, detail: "it contains neither a log nor a snapshot", isEmpty: true }))
     }
     previous = problems
     yield* Scope.close(scope, Exit.void)

@@ -15,7 +15,9 @@ import type { Stream } from "effect/Stream"
  */
 export class NotAStorage extends Schema.TaggedError<NotAStorage>()("NotAStorage", {
   path: Schema.String,
-  detail: Schema.String
+  detail: Schema.String,
+  /** True if the path contains neither a log nor a snapshot. */
+  isEmpty: Schema.optionalKey(Schema.Boolean)
 }) {
   override get message() {
     return `${this.path} is not a node's data directory: ${this.detail}`
