@@ -114,6 +114,8 @@ export const modifyEffect: {
   ): Effect.Effect<B, E | RequestError, R>
 } = dual(2, RefService.modify)
 
+const lift = <A, B>(f: (value: A) => B) => (value: A) => Effect.sync(() => f(value))
+
 /**
  * Atomically computes a result and a new value from the current value, and returns the result.
  *
@@ -128,7 +130,7 @@ export const modify: {
 } = dual(
   2,
   <A, B>(self: ReplicatedRef<A>, f: (value: A) => readonly [reply: B, value: A]): Effect.Effect<B, RequestError> =>
-    RefService.modify(self, (value) => Effect.sync(() => f(value)))
+    RefService.modify(self, lift(f))
 )
 
 /**
@@ -140,14 +142,7 @@ export const modify: {
 export const update: {
   <A>(f: (value: A) => A): (self: ReplicatedRef<A>) => Effect.Effect<void, RequestError>
   <A>(self: ReplicatedRef<A>, f: (value: A) => A): Effect.Effect<void, RequestError>
-} = dual(
-  2,
-  <A>(self: ReplicatedRef<A>, f: (value: A) => A): Effect.Effect<void, RequestError> =>
-    modify(self, (value) => {
-      const next = f(value)
-      return [undefined, next]
-    })
-)
+} = dual(2, <A>(self: ReplicatedRef<A>, f: (value: A) => A) => updateEffect(self, lift(f)))
 
 /**
  * Atomically updates the value with an effectful function. If the effect fails, the value is unchanged.
@@ -178,14 +173,7 @@ export const updateEffect: {
 export const updateAndGet: {
   <A>(f: (value: A) => A): (self: ReplicatedRef<A>) => Effect.Effect<A, RequestError>
   <A>(self: ReplicatedRef<A>, f: (value: A) => A): Effect.Effect<A, RequestError>
-} = dual(
-  2,
-  <A>(self: ReplicatedRef<A>, f: (value: A) => A): Effect.Effect<A, RequestError> =>
-    modify(self, (value) => {
-      const next = f(value)
-      return [next, next]
-    })
-)
+} = dual(2, <A>(self: ReplicatedRef<A>, f: (value: A) => A) => updateAndGetEffect(self, lift(f)))
 
 /**
  * Updates the value like `updateEffect`, and returns the new value.
@@ -212,14 +200,7 @@ export const updateAndGetEffect: {
 export const getAndUpdate: {
   <A>(f: (value: A) => A): (self: ReplicatedRef<A>) => Effect.Effect<A, RequestError>
   <A>(self: ReplicatedRef<A>, f: (value: A) => A): Effect.Effect<A, RequestError>
-} = dual(
-  2,
-  <A>(self: ReplicatedRef<A>, f: (value: A) => A): Effect.Effect<A, RequestError> =>
-    modify(self, (value) => {
-      const next = f(value)
-      return [value, next]
-    })
-)
+} = dual(2, <A>(self: ReplicatedRef<A>, f: (value: A) => A) => getAndUpdateEffect(self, lift(f)))
 
 /**
  * Updates the value like `updateEffect`, and returns the previous value. As with Effect's `Ref`, the result is the
