@@ -10,95 +10,73 @@
  *
  * @since 0.1.0
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import * as Text from "effect-raft/shared/Text"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import { KeyValueStore, prefix } from "effect/persistence/KeyValueStore"
-import * as RunningClock from "./RunningClock.ts"
+import { caseWith, storeSuite } from "./internal/suites/storeSuite.ts"
 
 /** A test name, and an effect that dies if the store fails the test. */
 type Case = readonly [title: string, check: Effect.Effect<void, unknown, KeyValueStore>]
 
+const storeCase = caseWith(KeyValueStore)
+
 const bytes = Uint8Array.of(0, 255, 10, 128)
 
 const values: ReadonlyArray<Case> = [
-  [
-    "round-trips strings, including the empty string and strings that look like base64",
-    Effect.gen(function*() {
-      const store = yield* KeyValueStore
-      for (const text of ["", "hello", "aGVsbG8=", "ÿ\u0000\ud83d\ude00", "{\"a\":1}"]) {
-        yield* store.set("text", text)
-        assert.strictEqual(yield* store.get("text"), text)
-        assert.deepStrictEqual(yield* store.getUint8Array("text"), Text.encode(text))
-      }
-    })
-  ],
-  [
-    "round-trips bytes",
-    Effect.gen(function*() {
-      const store = yield* KeyValueStore
-      yield* store.set("bytes", bytes)
-      assert.deepStrictEqual(Uint8Array.from((yield* store.getUint8Array("bytes")) ?? []), bytes)
-    })
-  ],
-  [
-    "has no value for a key that was never set or was removed",
-    Effect.gen(function*() {
-      const store = yield* KeyValueStore
-      assert.isUndefined(yield* store.get("never"))
-      assert.isUndefined(yield* store.getUint8Array("never"))
-      assert.isFalse(yield* store.has("never"))
-      yield* store.set("gone", "1")
-      assert.isTrue(yield* store.has("gone"))
-      yield* store.remove("gone")
-      yield* store.remove("gone")
-      assert.isFalse(yield* store.has("gone"))
-    })
-  ]
+  storeCase("round-trips strings, including the empty string and strings that look like base64", function*(store) {
+    for (const text of ["", "hello", "aGVsbG8=", "ÿ\u0000\ud83d\ude00", "{\"a\":1}"]) {
+      yield* store.set("text", text)
+      assert.strictEqual(yield* store.get("text"), text)
+      assert.deepStrictEqual(yield* store.getUint8Array("text"), Text.encode(text))
+    }
+  }),
+  storeCase("round-trips bytes", function*(store) {
+    yield* store.set("bytes", bytes)
+    assert.deepStrictEqual(Uint8Array.from((yield* store.getUint8Array("bytes")) ?? []), bytes)
+  }),
+  storeCase("has no value for a key that was never set or was removed", function*(store) {
+    assert.isUndefined(yield* store.get("never"))
+    assert.isUndefined(yield* store.getUint8Array("never"))
+    assert.isFalse(yield* store.has("never"))
+    yield* store.set("gone", "1")
+    assert.isTrue(yield* store.has("gone"))
+    yield* store.remove("gone")
+    yield* store.remove("gone")
+    assert.isFalse(yield* store.has("gone"))
+  })
 ]
 
 const groups: ReadonlyArray<Case> = [
-  [
-    "counts, lists and clears its keys",
-    Effect.gen(function*() {
-      const store = yield* KeyValueStore
-      assert.isTrue(yield* store.isEmpty)
-      yield* Effect.forEach(["a", "b", "a"], (key) => store.set(key, key))
-      assert.strictEqual(yield* store.size, 2)
-      assert.sameMembers([...(yield* store.keys)], ["a", "b"])
-      yield* store.clear
-      assert.strictEqual(yield* store.size, 0)
-    })
-  ],
-  [
-    "clears only the keys with a given prefix",
-    Effect.gen(function*() {
-      const store = yield* KeyValueStore
-      yield* Effect.forEach(["user/1", "user/2", "users", "x/user/1"], (key) => store.set(key, key))
-      const users = prefix(store, "user/")
-      assert.sameMembers([...(yield* users.keys)], ["1", "2"])
-      yield* users.clear
-      assert.sameMembers([...(yield* store.keys)], ["users", "x/user/1"])
-    })
-  ]
+  storeCase("counts, lists and clears its keys", function*(store) {
+    assert.isTrue(yield* store.isEmpty)
+    yield* Effect.forEach(["a", "b", "a"], (key) => store.set(key, key))
+    assert.strictEqual(yield* store.size, 2)
+    assert.sameMembers([...(yield* store.keys)], ["a", "b"])
+    yield* store.clear
+    assert.strictEqual(yield* store.size, 0)
+  }),
+  storeCase("clears only the keys with a given prefix", function*(store) {
+    yield* Effect.forEach(["user/1", "user/2", "users", "x/user/1"], (key) => store.set(key, key))
+    const users = prefix(store, "user/")
+    assert.sameMembers([...(yield* users.keys)], ["1", "2"])
+    yield* users.clear
+    assert.sameMembers([...(yield* store.keys)], ["users", "x/user/1"])
+  })
 ]
 
 const changes: ReadonlyArray<Case> = [
-  [
-    "modifies an existing value, and does not create a missing key",
-    Effect.gen(function*() {
-      const store = yield* KeyValueStore
-      yield* store.set("n", "1")
-      assert.strictEqual(yield* store.modify("n", (text) => `${text}2`), "12")
-      assert.strictEqual(yield* store.get("n"), "12")
-      assert.isUndefined(yield* store.modify("none", () => "made"))
-      assert.isFalse(yield* store.has("none"))
-      yield* store.set("b", bytes)
-      yield* store.modifyUint8Array("b", (all) => all.slice(1))
-      assert.deepStrictEqual(Uint8Array.from((yield* store.getUint8Array("b")) ?? []), bytes.slice(1))
-    })
-  ]
+  storeCase("modifies an existing value, and does not create a missing key", function*(store) {
+    yield* store.set("n", "1")
+    assert.strictEqual(yield* store.modify("n", (text) => `${text}2`), "12")
+    assert.strictEqual(yield* store.get("n"), "12")
+    assert.isUndefined(yield* store.modify("none", () => "made"))
+    assert.isFalse(yield* store.has("none"))
+    yield* store.set("b", bytes)
+    yield* store.modifyUint8Array("b", (all) => all.slice(1))
+    assert.deepStrictEqual(Uint8Array.from((yield* store.getUint8Array("b")) ?? []), bytes.slice(1))
+  })
 ]
 
 /**
@@ -115,10 +93,5 @@ export const cases: ReadonlyArray<Case> = [...values, ...groups, ...changes]
  * @category testing
  * @since 0.1.0
  */
-export const suite = <E>(name: string, layer: Layer.Layer<KeyValueStore, E>): void => {
-  describe(`${name} as KeyValueStore`, () => {
-    for (const [title, check] of cases) {
-      it.effect(title, () => Effect.provide(check, [layer, RunningClock.layer]))
-    }
-  })
-}
+export const suite = <E>(name: string, layer: Layer.Layer<KeyValueStore, E>): void =>
+  storeSuite(`${name} as KeyValueStore`, layer, cases)

@@ -10,14 +10,13 @@
  *
  * @since 0.1.0
  */
-import { describe, it } from "@effect/vitest"
 import type { MessageStorage } from "effect/cluster/MessageStorage"
-import * as Effect from "effect/Effect"
+import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import { deliveryCases } from "./internal/suites/messageStorage/delivery.ts"
 import { removalCases } from "./internal/suites/messageStorage/removal.ts"
 import { replyCases } from "./internal/suites/messageStorage/replies.ts"
-import * as RunningClock from "./RunningClock.ts"
+import { storeSuite } from "./internal/suites/storeSuite.ts"
 
 /** A test name, and an effect that dies if the storage fails the test. */
 type Case = readonly [title: string, check: Effect.Effect<void, unknown, MessageStorage>]
@@ -36,10 +35,5 @@ export const cases: ReadonlyArray<Case> = [...deliveryCases, ...replyCases, ...r
  * @category testing
  * @since 0.1.0
  */
-export const suite = <E>(name: string, layer: Layer.Layer<MessageStorage, E>): void => {
-  describe(`${name} as MessageStorage`, () => {
-    for (const [title, check] of cases) {
-      it.effect(title, () => Effect.provide(check, [layer, RunningClock.layer]))
-    }
-  })
-}
+export const suite = <E>(name: string, layer: Layer.Layer<MessageStorage, E>): void =>
+  storeSuite(`${name} as MessageStorage`, layer, cases)

@@ -10,7 +10,7 @@
  *
  * @since 0.1.0
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -19,7 +19,7 @@ import * as Layer from "effect/Layer"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import * as RunningClock from "./RunningClock.ts"
+import { storeSuite } from "./internal/suites/storeSuite.ts"
 
 type Services = PersistedQueue.PersistedQueueStore | PersistedQueue.PersistedQueueFactory
 type Case = readonly [title: string, check: Effect.Effect<void, unknown, Services>]
@@ -165,11 +165,5 @@ export const cases: ReadonlyArray<Case> = [...order, ...failures]
  * @category testing
  * @since 0.1.0
  */
-export const suite = <E>(name: string, layer: Layer.Layer<PersistedQueue.PersistedQueueStore, E>): void => {
-  const queues = Layer.provideMerge(PersistedQueue.layer, layer)
-  describe(`${name} as PersistedQueueStore`, () => {
-    for (const [title, check] of cases) {
-      it.effect(title, () => Effect.provide(check, [queues, RunningClock.layer]))
-    }
-  })
-}
+export const suite = <E>(name: string, layer: Layer.Layer<PersistedQueue.PersistedQueueStore, E>): void =>
+  storeSuite(`${name} as PersistedQueueStore`, Layer.provideMerge(PersistedQueue.layer, layer), cases)

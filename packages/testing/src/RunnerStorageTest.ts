@@ -9,7 +9,7 @@
  *
  * @since 0.1.0
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import { Runner } from "effect/cluster/Runner"
 import * as RunnerAddress from "effect/cluster/RunnerAddress"
 import { RunnerStorage } from "effect/cluster/RunnerStorage"
@@ -17,7 +17,7 @@ import * as ShardId from "effect/cluster/ShardId"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
-import * as RunningClock from "./RunningClock.ts"
+import { caseWith, storeSuite } from "./internal/suites/storeSuite.ts"
 
 /**
  * Options for `cases` and `suite`.
@@ -38,6 +38,8 @@ const runnerAt = (address: RunnerAddress.RunnerAddress) => Runner.make({ address
 
 type Case = readonly [title: string, check: Effect.Effect<void, unknown, RunnerStorage>]
 
+const storeCase = caseWith(RunnerStorage)
+
 /**
  * Returns the test cases, for test frameworks other than Vitest.
  *
@@ -48,64 +50,48 @@ export const cases = ({ lockExpiration }: Options<Duration.Input>): ReadonlyArra
   casesFor(Duration.toMillis(lockExpiration))
 
 const casesFor = (lockExpiration: number): ReadonlyArray<Case> => [
-  [
-    "grants a lock to one runner until that runner releases it",
-    Effect.gen(function*() {
-      const storage = yield* RunnerStorage
-      assert.deepStrictEqual(names(yield* storage.acquire(ann, shards.slice(0, 2))), names(shards.slice(0, 2)))
-      assert.deepStrictEqual(names(yield* storage.acquire(bob, shards)), names(shards.slice(2)))
-      yield* storage.release(ann, ShardId.make("default", 1))
-      assert.deepStrictEqual(names(yield* storage.acquire(bob, shards)), ["default:1", "default:3"])
-      yield* storage.releaseAll(bob)
-      assert.deepStrictEqual(names(yield* storage.acquire(ann, shards)), names(shards))
-    })
-  ],
-  [
-    "renews only the locks that the runner still holds",
-    Effect.gen(function*() {
-      const storage = yield* RunnerStorage
-      yield* storage.acquire(ann, shards.slice(0, 2))
-      yield* storage.acquire(bob, shards.slice(2))
-      assert.deepStrictEqual(names(yield* storage.refresh(ann, shards)), ["default:1", "default:2"])
-      assert.deepStrictEqual(names(yield* storage.refresh(ann, shards.slice(2))), [])
-      assert.deepStrictEqual(names(yield* storage.refresh(ann, [])), [])
-    })
-  ],
-  [
-    "expires locks that are not renewed, and keeps a renewed lock indefinitely",
-    Effect.gen(function*() {
-      const storage = yield* RunnerStorage
-      yield* storage.acquire(ann, shards)
-      for (let time = 0; time < 2 * lockExpiration; time += lockExpiration / 4) {
-        yield* Effect.sleep(lockExpiration / 4)
-        yield* storage.refresh(ann, shards.slice(0, 1))
-      }
-      assert.deepStrictEqual(names(yield* storage.acquire(bob, shards)), ["default:2", "default:3"])
-      assert.deepStrictEqual(names(yield* storage.refresh(ann, shards)), ["default:1"])
-    })
-  ],
-  [
-    "lists recently active runners with their health, and assigns each a unique ID",
-    Effect.gen(function*() {
-      const storage = yield* RunnerStorage
-      const first = yield* storage.register(runnerAt(ann), true)
-      assert.notStrictEqual(yield* storage.register(runnerAt(bob), true), first)
-      assert.strictEqual(yield* storage.register(runnerAt(ann), true), first)
-      yield* storage.setRunnerHealth(bob, false)
-      const health = Effect.map(
-        storage.getRunners,
-        (all) => all.map(([{ address }, isHealthy]) => [address.host, isHealthy]).sort()
-      )
-      assert.deepStrictEqual(yield* health, [["ann", true], ["bob", false]])
-      yield* Effect.sleep(lockExpiration / 2)
-      yield* storage.refresh(ann, [])
-      yield* Effect.sleep(lockExpiration / 2 + 1000)
-      yield* storage.refresh(ann, [])
-      assert.deepStrictEqual(yield* health, [["ann", true]])
-      yield* storage.unregister(ann)
-      assert.deepStrictEqual(yield* health, [])
-    })
-  ]
+  storeCase("grants a lock to one runner until that runner releases it", function*(storage) {
+    assert.deepStrictEqual(names(yield* storage.acquire(ann, shards.slice(0, 2))), names(shards.slice(0, 2)))
+    assert.deepStrictEqual(names(yield* storage.acquire(bob, shards)), names(shards.slice(2)))
+    yield* storage.release(ann, ShardId.make("default", 1))
+    assert.deepStrictEqual(names(yield* storage.acquire(bob, shards)), ["default:1", "default:3"])
+    yield* storage.releaseAll(bob)
+    assert.deepStrictEqual(names(yield* storage.acquire(ann, shards)), names(shards))
+  }),
+  storeCase("renews only the locks that the runner still holds", function*(storage) {
+    yield* storage.acquire(ann, shards.slice(0, 2))
+    yield* storage.acquire(bob, shards.slice(2))
+    assert.deepStrictEqual(names(yield* storage.refresh(ann, shards)), ["default:1", "default:2"])
+    assert.deepStrictEqual(names(yield* storage.refresh(ann, shards.slice(2))), [])
+    assert.deepStrictEqual(names(yield* storage.refresh(ann, [])), [])
+  }),
+  storeCase("expires locks that are not renewed, and keeps a renewed lock indefinitely", function*(storage) {
+    yield* storage.acquire(ann, shards)
+    for (let time = 0; time < 2 * lockExpiration; time += lockExpiration / 4) {
+      yield* Effect.sleep(lockExpiration / 4)
+      yield* storage.refresh(ann, shards.slice(0, 1))
+    }
+    assert.deepStrictEqual(names(yield* storage.acquire(bob, shards)), ["default:2", "default:3"])
+    assert.deepStrictEqual(names(yield* storage.refresh(ann, shards)), ["default:1"])
+  }),
+  storeCase("lists recently active runners with their health, and assigns each a unique ID", function*(storage) {
+    const first = yield* storage.register(runnerAt(ann), true)
+    assert.notStrictEqual(yield* storage.register(runnerAt(bob), true), first)
+    assert.strictEqual(yield* storage.register(runnerAt(ann), true), first)
+    yield* storage.setRunnerHealth(bob, false)
+    const health = Effect.map(
+      storage.getRunners,
+      (all) => all.map(([{ address }, isHealthy]) => [address.host, isHealthy]).sort()
+    )
+    assert.deepStrictEqual(yield* health, [["ann", true], ["bob", false]])
+    yield* Effect.sleep(lockExpiration / 2)
+    yield* storage.refresh(ann, [])
+    yield* Effect.sleep(lockExpiration / 2 + 1000)
+    yield* storage.refresh(ann, [])
+    assert.deepStrictEqual(yield* health, [["ann", true]])
+    yield* storage.unregister(ann)
+    assert.deepStrictEqual(yield* health, [])
+  })
 ]
 
 /**
@@ -118,10 +104,4 @@ export const suite = <E>(
   name: string,
   layer: Layer.Layer<RunnerStorage, E>,
   options: Options<Duration.Input>
-): void => {
-  describe(`${name} as RunnerStorage`, () => {
-    for (const [title, check] of cases(options)) {
-      it.effect(title, () => Effect.provide(check, [layer, RunningClock.layer]))
-    }
-  })
-}
+): void => storeSuite(`${name} as RunnerStorage`, layer, cases(options))

@@ -5,6 +5,7 @@ import * as EntityId from "effect/cluster/EntityId"
 import * as EntityType from "effect/cluster/EntityType"
 import * as Envelope from "effect/cluster/Envelope"
 import * as Message from "effect/cluster/Message"
+import { MessageStorage } from "effect/cluster/MessageStorage"
 import * as Reply from "effect/cluster/Reply"
 import * as ShardId from "effect/cluster/ShardId"
 import * as Snowflake from "effect/cluster/Snowflake"
@@ -18,6 +19,7 @@ import * as PrimaryKey from "effect/PrimaryKey"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcSchema from "effect/rpc/RpcSchema"
 import * as Schema from "effect/Schema"
+import { caseWith } from "../storeSuite.ts"
 
 class Keyed extends Schema.Class<Keyed>("Keyed")({ key: Schema.String, deliverAt: Schema.Finite }) {
   [PrimaryKey.symbol](): string {
@@ -99,3 +101,5 @@ export const make = Effect.map(Snowflake.makeGenerator, (ids) => {
       Message.OutgoingEnvelope.interrupt({ address: to, id: next(), requestId })
   }
 })
+
+export const storeCase = caseWith(Effect.all({ storage: MessageStorage, fixtures: make }))

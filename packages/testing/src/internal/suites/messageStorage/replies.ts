@@ -1,18 +1,15 @@
 /** `MessageStorageTest` cases for replies. */
 import { assert } from "@effect/vitest"
-import { MessageStorage } from "effect/cluster/MessageStorage"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Fixtures from "./fixtures.ts"
+import { address, storeCase } from "./fixtures.ts"
 
-const ann = Fixtures.address("User", "ann")
+const ann = address("User", "ann")
 
 export const replyCases = [
-  [
+  storeCase(
     "returns the original request and its last reply for a duplicate key of any length",
-    Effect.gen(function*() {
-      const storage = yield* MessageStorage
-      const fixtures = yield* Fixtures.make
+    function*({ fixtures, storage }) {
       const key = "k".repeat(1000)
       const first = fixtures.keyed(ann, key)
       const { requestId } = first.envelope
@@ -29,13 +26,11 @@ export const replyCases = [
       assert.strictEqual(reply?.id, exit.reply.id)
       const found = yield* storage.requestIdForPrimaryKey({ address: ann, tag: "WithKey", id: key })
       assert.deepStrictEqual(found, Option.some(requestId))
-    })
-  ],
-  [
+    }
+  ),
+  storeCase(
     "returns a chunk until it is acknowledged, then delivers the request with the acknowledgement",
-    Effect.gen(function*() {
-      const storage = yield* MessageStorage
-      const fixtures = yield* Fixtures.make
+    function*({ fixtures, storage }) {
       const message = fixtures.many(ann)
       const { requestId } = message.envelope
       yield* storage.saveRequest(message)
@@ -48,28 +43,21 @@ export const replyCases = [
       assert.lengthOf(yield* storage.repliesForUnfiltered([requestId]), 1)
       const next = yield* storage.unprocessedMessages([ann.shardId])
       assert.deepStrictEqual(next.map(({ envelope }) => envelope._tag), ["Request", "AckChunk"])
-    })
-  ],
-  [
-    "deduplicates a reply, and does not deliver a completed request",
-    Effect.gen(function*() {
-      const storage = yield* MessageStorage
-      const fixtures = yield* Fixtures.make
-      const message = fixtures.plain(ann)
-      yield* storage.saveRequest(message)
-      const exit = fixtures.exit(message.envelope.requestId, 3)
-      yield* storage.saveReply(exit)
-      yield* storage.saveReply(exit)
-      assert.lengthOf(yield* storage.repliesFor([message]), 1)
-      assert.deepStrictEqual(yield* storage.unprocessedMessages([ann.shardId]), [])
-      assert.deepStrictEqual(yield* storage.unprocessedMessagesById([message.envelope.requestId]), [])
-    })
-  ],
-  [
+    }
+  ),
+  storeCase("deduplicates a reply, and does not deliver a completed request", function*({ fixtures, storage }) {
+    const message = fixtures.plain(ann)
+    yield* storage.saveRequest(message)
+    const exit = fixtures.exit(message.envelope.requestId, 3)
+    yield* storage.saveReply(exit)
+    yield* storage.saveReply(exit)
+    assert.lengthOf(yield* storage.repliesFor([message]), 1)
+    assert.deepStrictEqual(yield* storage.unprocessedMessages([ann.shardId]), [])
+    assert.deepStrictEqual(yield* storage.unprocessedMessagesById([message.envelope.requestId]), [])
+  }),
+  storeCase(
     "redelivers a request after its replies are cleared, unless `expectedReplyId` is not the last reply",
-    Effect.gen(function*() {
-      const storage = yield* MessageStorage
-      const fixtures = yield* Fixtures.make
+    function*({ fixtures, storage }) {
       const message = fixtures.plain(ann)
       const { requestId } = message.envelope
       yield* storage.saveRequest(message)
@@ -80,13 +68,11 @@ export const replyCases = [
       yield* storage.clearReplies(requestId, { expectedReplyId: exit.reply.id })
       assert.lengthOf(yield* storage.repliesFor([message]), 0)
       assert.lengthOf(yield* storage.unprocessedMessages([ann.shardId]), 1)
-    })
-  ],
-  [
+    }
+  ),
+  storeCase(
     "stores the replies of a transaction and its nested transactions only if it succeeds",
-    Effect.gen(function*() {
-      const storage = yield* MessageStorage
-      const fixtures = yield* Fixtures.make
+    function*({ fixtures, storage }) {
       const message = fixtures.plain(ann)
       yield* storage.saveRequest(message)
       const reply = storage.saveReply(fixtures.exit(message.envelope.requestId))
@@ -97,6 +83,6 @@ export const replyCases = [
       const inner = Effect.andThen(storage.withTransaction(reply), replies)
       assert.strictEqual(yield* storage.withTransaction(inner), 0)
       assert.strictEqual(yield* replies, 1)
-    })
-  ]
-] as const
+    }
+  )
+]

@@ -1,8 +1,9 @@
 /** `StorageTest` cases for a crash during a write. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Recovery from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import { diskTest } from "./diskTest.ts"
 import { allFrom, commands, guaranteed, load, type MakeDisk, reasonOf, withStorage, write } from "./fixtures.ts"
 
 export const crashCases = <E>(makeDisk: MakeDisk<E>) =>
@@ -22,9 +23,10 @@ export const crashCases = <E>(makeDisk: MakeDisk<E>) =>
     )
 
     for (const yields of [0, 1, 2, 3, 4, 5, 8]) {
-      it.effect(`keeps a prefix of the writes, each atomically (interrupted after ${yields} yields)`, () =>
-        Effect.gen(function*() {
-          const layer = yield* makeDisk
+      diskTest(
+        `keeps a prefix of the writes, each atomically (interrupted after ${yields} yields)`,
+        makeDisk,
+        function*(layer) {
           yield* withStorage(layer, (storage) =>
             Effect.gen(function*() {
               yield* storage.write(before)
@@ -38,20 +40,19 @@ export const crashCases = <E>(makeDisk: MakeDisk<E>) =>
               assert.deepInclude(states, guaranteed(storage.loaded))
               yield* allFrom(storage, 1, storage.loaded.log.last)
             }))
-        }))
+        }
+      )
     }
 
-    it.effect("rejects reads and writes after it is closed", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
-        const closed = yield* withStorage(layer, (storage) => Effect.as(storage.write(before), storage))
+    diskTest("rejects reads and writes after it is closed", makeDisk, function*(layer) {
+      const closed = yield* withStorage(layer, (storage) => Effect.as(storage.write(before), storage))
 
-        const outcome = yield* withStorage(
-          layer,
-          () => Effect.all([reasonOf(closed.write(batch)), reasonOf(closed.read(1, 5, 1000))])
-        )
+      const outcome = yield* withStorage(
+        layer,
+        () => Effect.all([reasonOf(closed.write(batch)), reasonOf(closed.read(1, 5, 1000))])
+      )
 
-        assert.deepStrictEqual(outcome, ["Failed", "Failed"])
-        assert.strictEqual((yield* load(layer)).log.last, 5)
-      }))
+      assert.deepStrictEqual(outcome, ["Failed", "Failed"])
+      assert.strictEqual((yield* load(layer)).log.last, 5)
+    })
   })

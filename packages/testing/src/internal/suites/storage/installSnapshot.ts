@@ -4,6 +4,7 @@ import type { Log } from "effect-raft/engine"
 import type { Storage, StorageWrite } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { diskTest } from "./diskTest.ts"
 import { allFrom, commands, expected, load, type MakeDisk, reasonOf, withStorage, write } from "./fixtures.ts"
 import { assertIntact, rejectionOf, snapshotOf, stateOf } from "./takeSnapshot.ts"
 
@@ -55,19 +56,17 @@ export const chunkCases = <E>(makeDisk: MakeDisk<E>) =>
         }
       }))
 
-    it.effect("can become current in the write of its last chunk", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
-        const last = chunks(snapshot, bytes, 140_000)[0] ?? write({})
+    diskTest("can become current in the write of its last chunk", makeDisk, function*(layer) {
+      const last = chunks(snapshot, bytes, 140_000)[0] ?? write({})
 
-        yield* withStorage(layer, (storage) =>
-          Effect.gen(function*() {
-            yield* writeEach(storage, chunks(snapshot, bytes, 0, 140_000))
-            yield* storage.write([{ ...last, snapshot, boundary }])
-          }))
+      yield* withStorage(layer, (storage) =>
+        Effect.gen(function*() {
+          yield* writeEach(storage, chunks(snapshot, bytes, 0, 140_000))
+          yield* storage.write([{ ...last, snapshot, boundary }])
+        }))
 
-        yield* withStorage(layer, (storage) => assertIntact(storage, snapshot, bytes))
-      }))
+      yield* withStorage(layer, (storage) => assertIntact(storage, snapshot, bytes))
+    })
 
     it.effect("restarts at offset 0, discarding earlier chunks", () =>
       Effect.gen(function*() {
@@ -95,18 +94,16 @@ export const chunkCases = <E>(makeDisk: MakeDisk<E>) =>
 
 export const chunkSequenceCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a snapshot received in chunks", () => {
-    it.effect("is discarded when the storage is closed, and must restart at offset 0", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
-        yield* withStorage(layer, (storage) => writeEach(storage, chunks(snapshot, bytes)))
+    diskTest("is discarded when the storage is closed, and must restart at offset 0", makeDisk, function*(layer) {
+      yield* withStorage(layer, (storage) => writeEach(storage, chunks(snapshot, bytes)))
 
-        const outcome = yield* withStorage(layer, (storage) => rejectionOf(storage, snapshot))
-        const nextChunk = chunks(snapshot, bytes, 20_000, 40_000)[0] ?? write({})
+      const outcome = yield* withStorage(layer, (storage) => rejectionOf(storage, snapshot))
+      const nextChunk = chunks(snapshot, bytes, 20_000, 40_000)[0] ?? write({})
 
-        assert.strictEqual(outcome, "Corrupt")
-        assert.isTrue(yield* withStorage(layer, (storage) => isDefect(storage, nextChunk)))
-        assert.isUndefined((yield* load(layer)).snapshot)
-      }))
+      assert.strictEqual(outcome, "Corrupt")
+      assert.isTrue(yield* withStorage(layer, (storage) => isDefect(storage, nextChunk)))
+      assert.isUndefined((yield* load(layer)).snapshot)
+    })
 
     it.effect("causes a defect on a gap, a repeated chunk or a chunk of another snapshot", () =>
       Effect.gen(function*() {
@@ -143,21 +140,19 @@ export const rejectionCases = <E>(makeDisk: MakeDisk<E>) =>
         }
       }))
 
-    it.effect("does not conflict with the same snapshot taken locally", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
-        const own = snapshotOf(3, 1, bytes)
+    diskTest("does not conflict with the same snapshot taken locally", makeDisk, function*(layer) {
+      const own = snapshotOf(3, 1, bytes)
 
-        yield* withStorage(layer, (storage) =>
-          Effect.gen(function*() {
-            yield* storage.write([write({ entries: commands(1, 1, 5) })])
-            yield* writeEach(storage, chunks(own, bytes, 0, 60_000))
-            yield* storage.takeSnapshot(3, Stream.make(bytes))
-            yield* storage.write([write({ snapshot: own })])
-          }))
+      yield* withStorage(layer, (storage) =>
+        Effect.gen(function*() {
+          yield* storage.write([write({ entries: commands(1, 1, 5) })])
+          yield* writeEach(storage, chunks(own, bytes, 0, 60_000))
+          yield* storage.takeSnapshot(3, Stream.make(bytes))
+          yield* storage.write([write({ snapshot: own })])
+        }))
 
-        yield* withStorage(layer, (storage) => assertIntact(storage, own, bytes))
-      }))
+      yield* withStorage(layer, (storage) => assertIntact(storage, own, bytes))
+    })
   })
 
 export const installCases = <E>(makeDisk: MakeDisk<E>) =>
@@ -195,38 +190,34 @@ export const installCases = <E>(makeDisk: MakeDisk<E>) =>
         }
       }))
 
-    it.effect("keeps the log entries that follow it", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
-        const early = snapshotOf(6, 1, bytes)
+    diskTest("keeps the log entries that follow it", makeDisk, function*(layer) {
+      const early = snapshotOf(6, 1, bytes)
 
+      yield* withStorage(layer, (storage) =>
+        Effect.gen(function*() {
+          yield* storage.write([write({ entries: commands(1, 1, 10) })])
+          yield* storage.write(chunks(early, bytes))
+          yield* storage.write([write({ boundary: { ...boundary, index: 6, term: 1 }, snapshot: early })])
+        }))
+
+      yield* withStorage(
+        layer,
+        (storage) => Effect.map(allFrom(storage, 7, 10), (found) => assert.deepStrictEqual(found, expected(7, 10, 1)))
+      )
+    })
+
+    diskTest("replaces the previous snapshot, repeatedly", makeDisk, function*(layer) {
+      const states = [3, 2, 1].map((seed) => stateOf(seed * 30_000, seed))
+      for (const [position, state] of states.entries()) {
+        const next = snapshotOf(10 * (position + 1), 1, state)
+        const { index, membership, term } = next
         yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
-            yield* storage.write([write({ entries: commands(1, 1, 10) })])
-            yield* storage.write(chunks(early, bytes))
-            yield* storage.write([write({ boundary: { ...boundary, index: 6, term: 1 }, snapshot: early })])
+            yield* writeEach(storage, chunks(next, state))
+            yield* storage.write([write({ snapshot: next, boundary: { index, term, membership } })])
+            yield* storage.write([write({ entries: commands(index + 1, 1, 2) })])
           }))
-
-        yield* withStorage(
-          layer,
-          (storage) => Effect.map(allFrom(storage, 7, 10), (found) => assert.deepStrictEqual(found, expected(7, 10, 1)))
-        )
-      }))
-
-    it.effect("replaces the previous snapshot, repeatedly", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
-        const states = [3, 2, 1].map((seed) => stateOf(seed * 30_000, seed))
-        for (const [position, state] of states.entries()) {
-          const next = snapshotOf(10 * (position + 1), 1, state)
-          const { index, membership, term } = next
-          yield* withStorage(layer, (storage) =>
-            Effect.gen(function*() {
-              yield* writeEach(storage, chunks(next, state))
-              yield* storage.write([write({ snapshot: next, boundary: { index, term, membership } })])
-              yield* storage.write([write({ entries: commands(index + 1, 1, 2) })])
-            }))
-          yield* withStorage(layer, (storage) => assertIntact(storage, next, state))
-        }
-      }))
+        yield* withStorage(layer, (storage) => assertIntact(storage, next, state))
+      }
+    })
   })

@@ -5,6 +5,7 @@ import type { Storage } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
+import { diskTest } from "./diskTest.ts"
 import { allFrom, commands, expected, type MakeDisk, type Opened, textOf, withStorage, write } from "./fixtures.ts"
 
 /**
@@ -85,69 +86,62 @@ export const boundsCases = <E>(makeDisk: MakeDisk<E>) =>
 
 export const payloadCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a read", () => {
-    it.effect("returns empty payloads and payloads of several megabytes", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
-        const large = new Uint8Array(5_000_000).map((_, offset) => (offset * 31) >> 3)
-        const entries = Entries.commands(1, 1, [new Uint8Array(0), large, new Uint8Array(0)])
-        const check = (storage: Storage["Service"]) =>
-          Effect.gen(function*() {
-            const found = yield* storage.read(1, 4, 10_000_000)
-            assert.deepStrictEqual(found.ends, [1, 5_000_002, 5_000_003, 5_000_004])
-            assert.isTrue(Entries.payloadAt(found, 2).every((byte, offset) => byte === large[offset]))
-            assert.strictEqual(Entries.kindAt(found, 4), Entries.Kind.noop)
-          })
+    diskTest("returns empty payloads and payloads of several megabytes", makeDisk, function*(layer) {
+      const large = new Uint8Array(5_000_000).map((_, offset) => (offset * 31) >> 3)
+      const entries = Entries.commands(1, 1, [new Uint8Array(0), large, new Uint8Array(0)])
+      const check = (storage: Storage["Service"]) =>
+        Effect.gen(function*() {
+          const found = yield* storage.read(1, 4, 10_000_000)
+          assert.deepStrictEqual(found.ends, [1, 5_000_002, 5_000_003, 5_000_004])
+          assert.isTrue(Entries.payloadAt(found, 2).every((byte, offset) => byte === large[offset]))
+          assert.strictEqual(Entries.kindAt(found, 4), Entries.Kind.noop)
+        })
 
-        yield* withStorage(
-          layer,
-          (storage) =>
-            Effect.andThen(storage.write([write({ entries }), write({ entries: Entries.noop(4, 2) })]), check(storage))
-        )
+      yield* withStorage(
+        layer,
+        (storage) =>
+          Effect.andThen(storage.write([write({ entries }), write({ entries: Entries.noop(4, 2) })]), check(storage))
+      )
 
-        yield* withStorage(layer, check)
-      }))
+      yield* withStorage(layer, check)
+    })
 
-    it.effect("runs concurrently with writes without affecting them", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
+    diskTest("runs concurrently with writes without affecting them", makeDisk, function*(layer) {
+      yield* withStorage(layer, (storage) =>
+        Effect.gen(function*() {
+          yield* storage.write([write({ entries: commands(1, 1, 50) })])
+          const writing = yield* Effect.forkChild(
+            Effect.forEach(
+              Array.from({ length: 20 }),
+              (_, offset) => storage.write([write({ entries: commands(51 + offset * 10, 1, 10) })]),
+              { discard: true }
+            ),
+            { startImmediately: true }
+          )
+          for (let round = 0; round < 20; round++) {
+            assert.deepStrictEqual(yield* allFrom(storage, 1, 50), expected(1, 50, 1))
+          }
+          yield* Fiber.join(writing)
+          assert.deepStrictEqual(yield* allFrom(storage, 1, 250), expected(1, 250, 1))
+        }))
+    })
 
-        yield* withStorage(layer, (storage) =>
-          Effect.gen(function*() {
-            yield* storage.write([write({ entries: commands(1, 1, 50) })])
-            const writing = yield* Effect.forkChild(
-              Effect.forEach(
-                Array.from({ length: 20 }),
-                (_, offset) => storage.write([write({ entries: commands(51 + offset * 10, 1, 10) })]),
-                { discard: true }
-              ),
-              { startImmediately: true }
-            )
-            for (let round = 0; round < 20; round++) {
-              assert.deepStrictEqual(yield* allFrom(storage, 1, 50), expected(1, 50, 1))
-            }
-            yield* Fiber.join(writing)
-            assert.deepStrictEqual(yield* allFrom(storage, 1, 250), expected(1, 250, 1))
-          }))
-      }))
+    diskTest("never mixes old and new entries during a concurrent overwrite", makeDisk, function*(layer) {
+      const forms = [[...expected(1, 2, 1), ...expected(3, 6, 1)], [...expected(1, 2, 1), ...expected(3, 6, 2)]]
 
-    it.effect("never mixes old and new entries during a concurrent overwrite", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
-        const forms = [[...expected(1, 2, 1), ...expected(3, 6, 1)], [...expected(1, 2, 1), ...expected(3, 6, 2)]]
+      yield* withStorage(layer, (storage) =>
+        Effect.gen(function*() {
+          yield* storage.write([1, 2, 3, 4, 5, 6].map((index) => write({ entries: commands(index, 1, 1) })))
+          const replace = storage.write([write({ truncateAfter: 2, entries: commands(3, 2, 4) })])
+          const writing = yield* Effect.forkChild(replace, { startImmediately: true })
+          const entries = yield* storage.read(1, 6, 1_000_000)
+          yield* Fiber.join(writing)
 
-        yield* withStorage(layer, (storage) =>
-          Effect.gen(function*() {
-            yield* storage.write([1, 2, 3, 4, 5, 6].map((index) => write({ entries: commands(index, 1, 1) })))
-            const replace = storage.write([write({ truncateAfter: 2, entries: commands(3, 2, 4) })])
-            const writing = yield* Effect.forkChild(replace, { startImmediately: true })
-            const entries = yield* storage.read(1, 6, 1_000_000)
-            yield* Fiber.join(writing)
-
-            const found = [1, 2, 3, 4, 5, 6].map((index) =>
-              `${Entries.termAt(entries, index)}/1/${textOf(Entries.payloadAt(entries, index))}`
-            )
-            assert.deepInclude(forms, found)
-            assert.deepStrictEqual(yield* allFrom(storage, 1, 6), forms[1])
-          }))
-      }))
+          const found = [1, 2, 3, 4, 5, 6].map((index) =>
+            `${Entries.termAt(entries, index)}/1/${textOf(Entries.payloadAt(entries, index))}`
+          )
+          assert.deepInclude(forms, found)
+          assert.deepStrictEqual(yield* allFrom(storage, 1, 6), forms[1])
+        }))
+    })
   })

@@ -2,61 +2,56 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Recovery from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
+import { diskTest } from "./diskTest.ts"
 import { allFrom, commands, expected, identity, load, type MakeDisk, withStorage, write } from "./fixtures.ts"
 
 export const hardStateCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a write", () => {
     for (const votedFor of ["n2", "", "0", "ä∑😀", undefined]) {
-      it.effect(`keeps a term with ${votedFor === undefined ? "no vote" : `a vote for ${JSON.stringify(votedFor)}`}`, () =>
-        Effect.gen(function*() {
-          const layer = yield* makeDisk
+      diskTest(
+        `keeps a term with ${votedFor === undefined ? "no vote" : `a vote for ${JSON.stringify(votedFor)}`}`,
+        makeDisk,
+        function*(layer) {
           const hardState = { term: 3, votedFor }
 
           yield* withStorage(layer, (storage) => storage.write([write({ hardState })]))
 
           assert.deepStrictEqual((yield* load(layer)).hardState, hardState)
-        }))
+        }
+      )
     }
 
-    it.effect("replaces term and vote together, so a new term clears the old vote", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
+    diskTest("replaces term and vote together, so a new term clears the old vote", makeDisk, function*(layer) {
+      yield* withStorage(layer, (storage) =>
+        storage.write([
+          write({ hardState: { term: 1, votedFor: "n2" } }),
+          write({ hardState: { term: Number.MAX_SAFE_INTEGER, votedFor: undefined } })
+        ]))
 
-        yield* withStorage(layer, (storage) =>
-          storage.write([
-            write({ hardState: { term: 1, votedFor: "n2" } }),
-            write({ hardState: { term: Number.MAX_SAFE_INTEGER, votedFor: undefined } })
-          ]))
-
-        const { hardState } = yield* load(layer)
-        assert.deepStrictEqual(hardState, { term: Number.MAX_SAFE_INTEGER, votedFor: undefined })
-      }))
+      const { hardState } = yield* load(layer)
+      assert.deepStrictEqual(hardState, { term: Number.MAX_SAFE_INTEGER, votedFor: undefined })
+    })
   })
 
 export const orderCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a write", () => {
-    it.effect("leaves omitted parts unchanged", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
-        const hardState = { term: 2, votedFor: "n3" }
-        yield* withStorage(layer, (storage) => storage.write([write({ hardState, entries: commands(1, 2, 2) })]))
+    diskTest("leaves omitted parts unchanged", makeDisk, function*(layer) {
+      const hardState = { term: 2, votedFor: "n3" }
+      yield* withStorage(layer, (storage) => storage.write([write({ hardState, entries: commands(1, 2, 2) })]))
 
-        yield* withStorage(layer, (storage) => storage.write([write({ entries: commands(3, 2, 1) })]))
-        const loaded = yield* load(layer)
+      yield* withStorage(layer, (storage) => storage.write([write({ entries: commands(3, 2, 1) })]))
+      const loaded = yield* load(layer)
 
-        assert.deepStrictEqual(loaded.hardState, hardState)
-        assert.deepStrictEqual(loaded.log.runs, [{ start: 1, term: 2 }])
-        assert.strictEqual(loaded.log.last, 3)
-      }))
+      assert.deepStrictEqual(loaded.hardState, hardState)
+      assert.deepStrictEqual(loaded.log.runs, [{ start: 1, term: 2 }])
+      assert.strictEqual(loaded.log.last, 3)
+    })
 
-    it.effect("that is empty changes nothing", () =>
-      Effect.gen(function*() {
-        const layer = yield* makeDisk
+    diskTest("that is empty changes nothing", makeDisk, function*(layer) {
+      yield* withStorage(layer, (storage) => Effect.andThen(storage.write([]), storage.write([write({})])))
 
-        yield* withStorage(layer, (storage) => Effect.andThen(storage.write([]), storage.write([write({})])))
-
-        assert.deepStrictEqual(yield* load(layer), { ...Recovery.fresh, incarnation: identity.incarnation })
-      }))
+      assert.deepStrictEqual(yield* load(layer), { ...Recovery.fresh, incarnation: identity.incarnation })
+    })
 
     it.effect.each(["write", "now"])(
       "is applied after the preceding writes of its batch, through `%s`",
