@@ -7,12 +7,6 @@
 import * as Turns from "effect-raft/shared/Turns"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Latch from "effect/Latch"
-import * as RcRef from "effect/RcRef"
-import * as Reactivity from "effect/reactivity/Reactivity"
-import { withKey } from "../../client/connection/reactiveQuery.ts"
-import type { Failover } from "../../client/remote/failover.ts"
-import { optimisticRead } from "../../statements/backend.ts"
 import type { Changes } from "../../statements/protocol/messages.ts"
 
 /** How long a member holds a poll, in milliseconds. The next poll checks again that the member has caught up. */
@@ -20,11 +14,6 @@ const maxWait = 10_000
 
 /** The maximum total length of the table names that a member remembers. */
 const maxNamesLength = 256 * 1024
-
-/**
- * The client's delay after a poll, in milliseconds. The delay after a success lets changes accumulate into one batch.
- */
-const delays = { success: 20, failure: 1000 }
 
 /** A member's record of changed tables. */
 export class ChangeFeed {
@@ -87,39 +76,3 @@ export class ChangeFeed {
 }
 
 export const make: Effect.Effect<ChangeFeed> = Effect.map(Turns.drawTicket, (id) => new ChangeFeed(id))
-
-/** A key that is added to every reactive query, so invalidating it reruns them all. No table can have this name. */
-const anyTable = "effect_raft any table"
-
-/** Invalidates the changed tables until it is interrupted. Opens `started` after the first poll. */
-const follow = Effect.fnUntraced(function*(members: Failover, reactivity: Reactivity.Reactivity, started: Latch.Latch) {
-  let cursor = ""
-  while (true) {
-    // All queries wait for the first poll, so make it a stale read, which needs no leader.
-    const options = cursor === "" ? { consistency: "stale" as const } : optimisticRead
-    const { head } = yield* members.send({ _tag: "CatchUp", options, changesAfter: cursor }, [])
-    const isDone = head._tag === "Done" && head.refusal === undefined
-    // A member on 0.4.0 reports no changes, so all queries rerun after each poll.
-    const changes = isDone ? head.changes : undefined
-    if (isDone && started.isOpen()) reactivity.invalidateUnsafe(changes?.tables ?? [anyTable])
-    cursor = changes?.cursor ?? cursor
-    yield* started.open
-    yield* Effect.sleep(changes === undefined ? delays.failure : delays.success)
-  }
-})
-
-/** Returns the application's `Reactivity`, whose queries also rerun when the database changes. */
-export const subscribe = Effect.fnUntraced(function*(members: Failover) {
-  const reactivity = yield* Reactivity.Reactivity
-  const subscription = yield* RcRef.make({
-    acquire: Effect.tap(Latch.make(), (started) => Effect.forkScoped(follow(members, reactivity, started)))
-  })
-  return Reactivity.Reactivity.of({
-    ...reactivity,
-    query: (keys, effect) =>
-      Effect.flatMap(
-        RcRef.get(subscription),
-        (started) => reactivity.query(withKey(keys, anyTable), started.whenOpen(effect))
-      )
-  })
-})

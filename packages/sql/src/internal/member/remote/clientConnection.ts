@@ -7,34 +7,26 @@
  *     request:  statement timeout in milliseconds, or nothing │ space │ Base64 message
  *     response: Base64 message
  */
-import type * as Part from "effect-raft/Part"
-import { Unknown } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
-import { Buffer } from "node:buffer"
-import type { Failover, MemberResponse } from "../../client/remote/failover.ts"
 import type { Failure } from "../../statements/backend.ts"
 import { messageOf } from "../../statements/errcode.ts"
 import {
   encodeReply,
+  fromBase64,
   maxRequestBytes,
   requestCodec,
   type RequestHead,
   requestTooLarge,
-  responseCodec
+  responseCodec,
+  toBase64
 } from "../../statements/protocol/messages.ts"
-import { denied, tooLarge } from "../../statements/protocol/rejections.ts"
+import { denied } from "../../statements/protocol/rejections.ts"
 import type { Rejection, Step } from "../../statements/protocol/statement.ts"
-import { currentOverride, type Limit, StatementTimeout, TimeoutLimit } from "../../statements/statementTimeout.ts"
+import { type Limit, StatementTimeout, TimeoutLimit } from "../../statements/statementTimeout.ts"
 import { type Allowed, mayReserve, mayWatch, rejectionOf } from "./authorization.ts"
 import type { ChangeFeed } from "./changeFeed.ts"
 import type { Member } from "./deduplication.ts"
 import * as Server from "./server.ts"
-
-const toBase64 = ({ buffer, byteLength, byteOffset }: Uint8Array): string =>
-  Buffer.from(buffer, byteOffset, byteLength).toString("base64")
-
-/** Copies the bytes, because decoded blobs refer to them, and a small `Buffer` shares its memory with others. */
-const fromBase64 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "base64"))
 
 const cursorOf = (head: RequestHead): string | undefined => head._tag === "CatchUp" ? head.changesAfter : undefined
 
@@ -76,34 +68,4 @@ export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowe
           : Effect.succeed(toBase64(encodeReply(head, reply)))
     )
   }
-})
-
-const local = (head: MemberResponse["head"]): MemberResponse => ({ head, items: [], member: "" })
-
-/** A `RangeError` means that the request was too large for the transport. */
-const responseToDefect = (defect: unknown): MemberResponse => {
-  if (defect instanceof RangeError) return local({ _tag: "Done", refusal: tooLarge(defect.message).rejection })
-  const reason = `the request may have happened: ${messageOf(defect)}`
-  return local({ _tag: "Failed", error: new Unknown({ position: undefined, reason }) })
-}
-
-/** Sends a client's requests. The connection retries them and fails over. */
-export const failoverOf = (remote: Part.Remote): Failover => ({
-  send: Effect.fnUntraced(function*(head, steps, member) {
-    const bytes = requestCodec.encode(head, steps)
-    if (bytes.length > maxRequestBytes) return local({ _tag: "Done", refusal: requestTooLarge })
-    const request = `${(yield* currentOverride) ?? ""} ${toBase64(bytes)}`
-    // Never retry `Commit`. The client sends it only at format version 1, which cannot deduplicate commits.
-    return yield* remote.request(request, { member, isRepeatable: head._tag !== "Commit" }).pipe(
-      Effect.match({
-        onSuccess: ({ body, isRepeat, member }): MemberResponse => ({
-          ...responseCodec.decode(fromBase64(body)),
-          member,
-          isInDoubt: isRepeat && head._tag === "CommitOnce"
-        }),
-        onFailure: (error) => local({ _tag: "Failed", error })
-      }),
-      Effect.catchDefect((defect) => Effect.succeed(responseToDefect(defect)))
-    )
-  })
 })

@@ -8,6 +8,7 @@
  */
 import * as RaftError from "effect-raft/RaftError"
 import * as Schema from "effect/Schema"
+import { Buffer } from "node:buffer"
 import { readStep, writeStep } from "./commandCodec.ts"
 import { tooLarge } from "./rejections.ts"
 import { readResultSet, writeResultSet } from "./replyCodec.ts"
@@ -170,3 +171,9 @@ export const encodeReply = (
 
 /** The request header that overrides the member's `statementTimeout`, in milliseconds. Older members ignore it. */
 export const timeoutHeader = "effect-raft-statement-timeout"
+
+export const toBase64 = ({ buffer, byteLength, byteOffset }: Uint8Array): string =>
+  Buffer.from(buffer, byteOffset, byteLength).toString("base64")
+
+/** Copies the bytes, because decoded blobs refer to them, and a small `Buffer` shares its memory with others. */
+export const fromBase64 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "base64"))

@@ -84,7 +84,7 @@ export const failOver = (nodes: readonly [string, ...Array<string>]) => {
   })
 }
 
-/** Adapts the operator's connection to the interface of `member/remote/clientConnection.ts`. */
+/** Adapts the operator's connection to the interface of `client/remote/partFailover.ts`. */
 export const remoteOf = (
   operator: Operator.Connected,
   nodes: readonly [string, ...Array<string>],

@@ -6,8 +6,8 @@ import { Context, Effect, Layer, Queue, Stream } from "effect"
 import { type MemoryNetwork, type Part, type Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
+import { failoverOf } from "../../../../src/internal/client/remote/partFailover.ts"
 import { ChangeFeed } from "../../../../src/internal/member/remote/changeFeed.ts"
-import { failoverOf } from "../../../../src/internal/member/remote/clientConnection.ts"
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
