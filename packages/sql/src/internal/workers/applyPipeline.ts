@@ -13,7 +13,7 @@
 import type { Command } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import { type Applied, type Batch, batchOf, type Result } from "../sqlite/database/database.ts"
+import { type Applied, type Batch, batchOf, type Result } from "../sqlite/database/committedBatch.ts"
 import { timeoutIn } from "../statements/statementTimeout.ts"
 import { effectOf, type Resume } from "./workerClient.ts"
 

@@ -9,7 +9,7 @@
  * that entry, the corruption is local, and the node rebuilds its file without an operator.
  */
 import type { SlowEntry, StuckEntries } from "effect-raft/StateMachine"
-import type { Batch } from "../sqlite/database/database.ts"
+import type { Batch } from "../sqlite/database/committedBatch.ts"
 import { maintenanceOf } from "../statements/parsing/maintenance.ts"
 import { encodeV4, mayBeSkip, tryDecode } from "../statements/protocol/commandCodec.ts"
 import { unpack } from "../statements/protocol/packedCommands.ts"

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
-import type { Applied } from "../../../src/internal/sqlite/database/database.ts"
+import type { Applied } from "../../../src/internal/sqlite/database/committedBatch.ts"
 import { ApplyPipeline } from "../../../src/internal/workers/applyPipeline.ts"
 
 /** A fake writer whose result for a command names its index. */

@@ -1,7 +1,7 @@
 /** When a slow entry counts as stuck. */
 import { assert, it } from "@effect/vitest"
 import { vi } from "vitest"
-import { batchOf } from "../../../src/internal/sqlite/database/database.ts"
+import { batchOf } from "../../../src/internal/sqlite/database/committedBatch.ts"
 import * as Codec from "../../../src/internal/statements/protocol/commandCodec.ts"
 import { StuckApply } from "../../../src/internal/workers/stuckApply.ts"
 import { command, request } from "../../OneDatabase.ts"

@@ -1,6 +1,7 @@
 /** A batch whose replies could exhaust the writer's heap. */
 import { assert, it } from "@effect/vitest"
-import { batchOf, Database } from "../../../../src/internal/sqlite/database/database.ts"
+import { batchOf } from "../../../../src/internal/sqlite/database/committedBatch.ts"
+import { Database } from "../../../../src/internal/sqlite/database/database.ts"
 import { MemoryStore } from "../../../../src/internal/sqlite/database/memoryStore.ts"
 import { encodeV2 } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { StuckApply } from "../../../../src/internal/workers/stuckApply.ts"

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
 import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
-import type { Result } from "../../../../src/internal/sqlite/database/database.ts"
+import type { Result } from "../../../../src/internal/sqlite/database/committedBatch.ts"
 import { findCorruption } from "../../../../src/internal/sqlite/files/integrity.ts"
 import { errcodeOf } from "../../../../src/internal/statements/errcode.ts"
 import type { Command } from "../../../../src/internal/statements/protocol/statement.ts"
