@@ -23,6 +23,7 @@ import {
 import { basename, dirname, join, resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
+import { closing } from "../files/briefAccess.ts"
 import { Checkpointer } from "../files/checkpointer.ts"
 import { recordPath } from "../files/checkpointRecord.ts"
 import { FileGuard, type Stamp } from "../files/fileGuard.ts"
@@ -195,12 +196,7 @@ export class FileStore implements Store {
 
   /** Uses its own connection, because the check changes a pragma. */
   #assertPagesIntact(): void {
-    const database = this.#openReader()
-    try {
-      assertPagesIntact(database)
-    } finally {
-      database.close()
-    }
+    closing(this.#openReader(), assertPagesIntact)
   }
 
   #openReader(): DatabaseSync {
@@ -244,15 +240,10 @@ export class FileStore implements Store {
  * Puts a file in WAL mode before it is installed, because afterwards any reader could block that change. `log` replaces
  * the sender's disk ID, so that the file is still recognized after a crash during a restore.
  */
-const prepareReplacement = (file: string, log?: number | null): void => {
-  const database = new DatabaseSync(file)
-  try {
-    if (log !== undefined) database.prepare(`UPDATE ${ownTable} SET log = ?`).run(log)
-    database.exec("PRAGMA journal_mode = WAL")
-  } finally {
-    database.close()
-  }
-}
+const prepareReplacement = (file: string, log?: number | null): void => closing(new DatabaseSync(file), (database) => {
+  if (log !== undefined) database.prepare(`UPDATE ${ownTable} SET log = ?`).run(log)
+  database.exec("PRAGMA journal_mode = WAL")
+})
 
 /** Creates the file if it is missing. Opening and closing an existing file would release SQLite's locks. */
 const createFile = (file: string): void => {

@@ -1,5 +1,6 @@
 /** An in-memory `Store`. */
 import { DatabaseSync } from "node:sqlite"
+import { closing } from "../files/briefAccess.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 
 /**
@@ -45,13 +46,10 @@ export class MemoryStore implements Store {
   compact(database: DatabaseSync): void {
     // Vacuum into a `memdb` database, which both connections can open. It is freed when `copy` closes.
     const name = "file:/effect-raft-vacuum?vfs=memdb"
-    const copy = new DatabaseSync(name)
-    try {
+    closing(new DatabaseSync(name), (copy) => {
       database.prepare("VACUUM INTO ?").run(name)
       this.#next = copy.serialize()
-    } finally {
-      copy.close()
-    }
+    })
   }
 
   pin(): void {}

@@ -10,20 +10,15 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { errcodeOf } from "../../statements/errcode.ts"
 import { busyTimeout, targetOf } from "../database/fileStore.ts"
+import { closing } from "../files/briefAccess.ts"
 import { findCorruption } from "../files/integrity.ts"
 import { ownTable } from "./authorizer.ts"
 
 /** `SQLITE_CORRUPT`. */
 const corrupt = 11
 
-const inspect = <A>(file: string, read: (database: DatabaseSync) => A): A => {
-  const database = new DatabaseSync(file, { readOnly: true, timeout: busyTimeout })
-  try {
-    return read(database)
-  } finally {
-    database.close()
-  }
-}
+const inspect = <A>(file: string, read: (database: DatabaseSync) => A): A =>
+  closing(new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }), read)
 
 const diskIdOf = (database: DatabaseSync): string =>
   String(database.prepare(`SELECT log FROM ${ownTable} WHERE id = 0`).get()?.["log"])

@@ -4,6 +4,7 @@
  */
 import { DatabaseSync } from "node:sqlite"
 import { quote, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
+import { closing } from "../files/briefAccess.ts"
 import { mayBeLocal } from "./errorClassification.ts"
 
 /**
@@ -50,18 +51,13 @@ export const withTrigger = <A>(
   database: DatabaseSync,
   sql: string,
   inspect: (sandbox: DatabaseSync, writes: ReadonlyArray<string>) => A
-): A => {
-  const sandbox = new DatabaseSync(":memory:", { enableForeignKeyConstraints: false })
-  try {
-    for (const each of [...dependenciesOf(database, sql), sql]) attempt(sandbox, each)
-    const columns = attempt(sandbox, triggerColumns)
-    const table = quote(String(columns[0]?.["owner"]))
-    const update = `UPDATE ${table} SET ${columns.map(({ name }) => `${quote(String(name))} = NULL`).join()}`
-    return inspect(
-      sandbox,
-      columns.length === 0 ? [] : [`INSERT INTO ${table} DEFAULT VALUES`, update, `DELETE FROM ${table}`]
-    )
-  } finally {
-    sandbox.close()
-  }
-}
+): A => closing(new DatabaseSync(":memory:", { enableForeignKeyConstraints: false }), (sandbox) => {
+  for (const each of [...dependenciesOf(database, sql), sql]) attempt(sandbox, each)
+  const columns = attempt(sandbox, triggerColumns)
+  const table = quote(String(columns[0]?.["owner"]))
+  const update = `UPDATE ${table} SET ${columns.map(({ name }) => `${quote(String(name))} = NULL`).join()}`
+  return inspect(
+    sandbox,
+    columns.length === 0 ? [] : [`INSERT INTO ${table} DEFAULT VALUES`, update, `DELETE FROM ${table}`]
+  )
+})

@@ -1,13 +1,13 @@
 /** Determines the owner of a database file, without changing the file or its WAL. */
 import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
-import { closeSync, existsSync, openSync, statSync } from "node:fs"
+import { existsSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import type { Position } from "../../statements/protocol/statement.ts"
 import { isIntact } from "../database/appliedIndex.ts"
 import { storedVersion } from "../database/formatVersion.ts"
 import { ownTable } from "../determinism/authorizer.ts"
-import { bytesAt } from "./bytesAt.ts"
+import { bytesAt, closing, withFile } from "./briefAccess.ts"
 import { isViolated, readRequirement } from "./checkpointRecord.ts"
 import { findCorruption, isCorruption } from "./integrity.ts"
 import { headerBytes } from "./scrub.ts"
@@ -75,9 +75,8 @@ const emptyUnlessCorrupt = (database: DatabaseSync): Found =>
     : unknownOwner
 
 /** With `isCorrupt`, SQLite reads the pages that a truncated file still has. */
-const read = (file: string, isCorrupt: boolean): Found => {
-  const database = new DatabaseSync(urlOf(file), { readOnly: true, defensive: false })
-  try {
+const read = (file: string, isCorrupt: boolean): Found =>
+  closing(new DatabaseSync(urlOf(file), { readOnly: true, defensive: false }), (database) => {
     if (isCorrupt) database.exec("PRAGMA writable_schema = ON")
     const first = database.prepare("SELECT name FROM sqlite_schema ORDER BY rowid LIMIT 1").get()
     if (first === undefined && !isCorrupt) return emptyUnlessCorrupt(database)
@@ -108,22 +107,15 @@ const read = (file: string, isCorrupt: boolean): Found => {
         isAdopted: hadTables,
         isCorrupt: isCorrupt || findTruncation(database) !== undefined
       }
-  } finally {
-    database.close()
-  }
-}
+  })
 
 /** Like `read`, but a database that violates its checkpoint record is corrupt. */
 const readWithRecord = (file: string, isCorrupt: boolean): Found => {
   const requirement = readRequirement(file)
   const found = read(file, isCorrupt)
   if (found.kind === "foreign") return found
-  const main = openSync(file, "r")
-  try {
-    if (!isViolated(requirement, file, main, found.kind === "replica" ? found.position.index : 0)) return found
-  } finally {
-    closeSync(main)
-  }
+  const index = found.kind === "replica" ? found.position.index : 0
+  if (!withFile(file, (main) => isViolated(requirement, file, main, index))) return found
   return found.kind === "replica" ? { ...found, isCorrupt: true } : unknownOwner
 }
 

@@ -13,6 +13,7 @@ import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { Attachment } from "../../statements/protocol/attachment.ts"
 import { ownTable } from "../determinism/authorizer.ts"
+import { closing } from "./briefAccess.ts"
 import { type Found, inspectFile, urlOf } from "./inspectFile.ts"
 import { type Check, findCorruption, isCorruption } from "./integrity.ts"
 import { hashPages } from "./pageHash.ts"
@@ -169,13 +170,10 @@ export class SnapshotReader {
 const examineOnce = (file: string, check: Check): Examined => {
   const found = inspectFile(file)
   if (found.kind !== "replica") return { found, finding: undefined }
-  const database = new DatabaseSync(urlOf(file), { readOnly: true })
-  try {
+  return closing(new DatabaseSync(urlOf(file), { readOnly: true }), (database) => {
     const lostWrites = found.isCorrupt ? "it has lost writes, because the file or its -wal file was damaged" : undefined
     return { found, finding: findCorruption(database, check) ?? findTruncation(database) ?? lostWrites }
-  } finally {
-    database.close()
-  }
+  })
 }
 
 /** Fills `target`, or reads up to the end of the file. */

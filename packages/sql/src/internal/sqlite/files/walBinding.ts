@@ -14,10 +14,11 @@
  * and older versions do not see them. It contains the WAL's random salts, so the markers of earlier WALs are ignored.
  */
 import { Buffer } from "node:buffer"
-import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs"
+import { fstatSync, readSync, statSync } from "node:fs"
 import type { DatabaseSync } from "node:sqlite"
 import { crc32 } from "node:zlib"
 import { ownTable } from "../determinism/authorizer.ts"
+import { withFile } from "./briefAccess.ts"
 import { headerBytes } from "./scrub.ts"
 import { readHeader, testWal, validFrames, type WalHeader } from "./walFile.ts"
 
@@ -97,12 +98,7 @@ export const isWalMismatched = (file: string, main: number): boolean =>
   })
 
 /** Call it only while this process has no connection to the file: closing a descriptor releases SQLite's locks. */
-export const hasMismatchedWal = (file: string): boolean => {
-  const main = openSync(file, "r")
-  try {
-    // Ignore a mismatch if a running node has replaced the files meanwhile.
-    return isWalMismatched(file, main) && fstatSync(main).ino === statSync(file, { throwIfNoEntry: false })?.ino
-  } finally {
-    closeSync(main)
-  }
-}
+export const hasMismatchedWal = (file: string): boolean => withFile(file, (main) => {
+  // Ignore a mismatch if a running node has replaced the files meanwhile.
+  return isWalMismatched(file, main) && fstatSync(main).ino === statSync(file, { throwIfNoEntry: false })?.ino
+})

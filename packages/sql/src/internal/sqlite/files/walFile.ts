@@ -4,6 +4,7 @@
  */
 import { Buffer } from "node:buffer"
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync } from "node:fs"
+import { withFile } from "./briefAccess.ts"
 import { frameHeaderBytes, walHeaderBytes } from "./truncation.ts"
 import type { Frames } from "./wal.ts"
 
@@ -90,14 +91,10 @@ export function* validFrames(descriptor: number, skipped: number): Generator<Fra
 
 /** Runs `test` on the database's WAL. Returns false if there is no WAL. */
 export const testWal = (file: string, test: (descriptor: number) => boolean): boolean => {
-  let descriptor: number | undefined
   try {
-    descriptor = openSync(`${file}-wal`, "r")
-    return test(descriptor)
+    return withFile(`${file}-wal`, test)
   } catch (error) {
     if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor)
   }
   return false
 }

@@ -5,7 +5,7 @@ import { errcodeOf, messageOf } from "../../statements/errcode.ts"
 import { portable } from "../../statements/parsing/dump.ts"
 import { scan, textOf } from "../../statements/parsing/scanner.ts"
 import { statementsOf, type Tokens, transactionControlOf } from "../../statements/parsing/script.ts"
-import { bytesAt } from "../files/bytesAt.ts"
+import { bytesAt, closing } from "../files/briefAccess.ts"
 import { isCausedByContent, Rejection } from "./rejection.ts"
 
 const chunkBytes = 64 * 1024
@@ -92,8 +92,7 @@ const [mismatch, unauthorized] = [20, 23]
 /** Runs the dump with foreign keys off, as `sqlite3` does. Returns warnings. */
 export const loadDump = (file: string, target: string): ReadonlyArray<string> => {
   const options = { defensive: false, enableForeignKeyConstraints: false, enableDoubleQuotedStringLiterals: true }
-  const database = new DatabaseSync(target, options)
-  try {
+  return closing(new DatabaseSync(target, options), (database) => {
     database.exec("PRAGMA synchronous = OFF; PRAGMA locking_mode = EXCLUSIVE")
     database.setAuthorizer(authorize)
     let [lastLine, hasCommit] = [1, false]
@@ -111,7 +110,5 @@ export const loadDump = (file: string, target: string): ReadonlyArray<string> =>
     }
     if (database.isTransaction) throw invalid(lastLine, `no COMMIT follows, ${truncated}`)
     return hasCommit ? [] : ["the dump has no COMMIT, so the import cannot check that it is complete"]
-  } finally {
-    database.close()
-  }
+  })
 }

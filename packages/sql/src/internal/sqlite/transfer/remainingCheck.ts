@@ -5,7 +5,7 @@
  * snapshot, and a checksum protects the result. The pages are still checked, because the member checked its file and
  * not the scrubbed copy.
  */
-import { closeSync, openSync, readSync } from "node:fs"
+import { bytesAt } from "../files/briefAccess.ts"
 import type { Check } from "../files/integrity.ts"
 
 /** The rows of an import count as the effect of the first log entry, which is never a command. */
@@ -14,15 +14,7 @@ export const importedPosition = { term: 1, index: 1 }
 /** The offset of the write version in a database's header, and its value in WAL mode. */
 const [writeVersionAt, walVersion] = [18, 2]
 
-const isInWalMode = (file: string): boolean => {
-  const [descriptor, version] = [openSync(file, "r"), new Uint8Array(1)]
-  try {
-    readSync(descriptor, version, 0, 1, writeVersionAt)
-    return version[0] === walVersion
-  } finally {
-    closeSync(descriptor)
-  }
-}
+const isInWalMode = (file: string): boolean => bytesAt(file, writeVersionAt, 1)[0] === walVersion
 
 /**
  * `file` and `index` are the results of `extract`. A member does not check a database in memory, which differs from a

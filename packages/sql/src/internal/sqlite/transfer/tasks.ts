@@ -7,6 +7,7 @@ import { errcodeOf, messageOf } from "../../statements/errcode.ts"
 import { quote } from "../../statements/parsing/scanner.ts"
 import type { Position } from "../../statements/protocol/statement.ts"
 import { storedVersion } from "../database/formatVersion.ts"
+import { closing } from "../files/briefAccess.ts"
 import { inexactIndexes } from "../files/inexactDefault.ts"
 import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } from "../files/integrity.ts"
 import { findTruncation } from "../files/truncation.ts"
@@ -41,15 +42,11 @@ const attempt = (task: () => ReadonlyArray<string>): TaskResult => {
 }
 
 /** Opens a temporary file. It needs no fsync, because a failure discards it. */
-const using = <A>(file: string, work: (database: DatabaseSync) => A): A => {
-  const database = new DatabaseSync(file, { defensive: false })
-  try {
+const using = <A>(file: string, work: (database: DatabaseSync) => A): A =>
+  closing(new DatabaseSync(file, { defensive: false }), (database) => {
     database.exec("PRAGMA synchronous = OFF; PRAGMA journal_mode = DELETE")
     return work(database)
-  } finally {
-    database.close()
-  }
-}
+  })
 
 /**
  * Makes a consistent copy of the database, without free pages. Unlike a plain `VACUUM`, this keeps row IDs, except as

@@ -1,16 +1,12 @@
 /** The runtime of this process, and its SQLite version. */
 import { DatabaseSync } from "node:sqlite"
 import type { Runtime } from "../../statements/protocol/statement.ts"
+import { closing } from "../files/briefAccess.ts"
 
 /** If Node uses a shared SQLite library, `process.versions` has only the version that Node was compiled with. */
-const loadedVersion = (): string => {
-  const database = new DatabaseSync(":memory:")
-  try {
-    return String(database.prepare("SELECT sqlite_version() AS version").get()?.["version"])
-  } finally {
-    database.close()
-  }
-}
+const loadedVersion = (): string => closing(new DatabaseSync(":memory:"), (database) => {
+  return String(database.prepare("SELECT sqlite_version() AS version").get()?.["version"])
+})
 
 export const version = loadedVersion()
 

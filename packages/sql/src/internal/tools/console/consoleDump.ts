@@ -3,6 +3,7 @@
  * shadow tables, which members forbid. So those rows are decoded in a local database, and become ordinary inserts.
  */
 import { DatabaseSync } from "node:sqlite"
+import { closing } from "../../sqlite/files/briefAccess.ts"
 import { messageOf } from "../../statements/errcode.ts"
 import { portable } from "../../statements/parsing/dump.ts"
 import { quote, scan, textOf, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
@@ -47,9 +48,8 @@ const insertsOf = (database: DatabaseSync, name: string, definition: string): Re
 }
 
 /** Returns the dump's statements on the table's shadow tables, and the inserts that replace them. */
-const decode = (name: string, definition: string, byTarget: ReadonlyMap<string | undefined, ReadonlyArray<Item>>) => {
-  const database = new DatabaseSync(":memory:", { defensive: false })
-  try {
+const decode = (name: string, definition: string, byTarget: ReadonlyMap<string | undefined, ReadonlyArray<Item>>) =>
+  closing(new DatabaseSync(":memory:", { defensive: false }), (database) => {
     database.prepare(definition).run()
     const shadows = columnOf(database, "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0")
     const replaced = shadows.flatMap((shadow) => byTarget.get(shadow.toLowerCase()) ?? [])
@@ -59,10 +59,7 @@ const decode = (name: string, definition: string, byTarget: ReadonlyMap<string |
     database.exec("PRAGMA writable_schema = RESET")
     if (byTarget.has(name.toLowerCase())) throw new Error("the dump has its rows twice")
     return { replaced, inserts: insertsOf(database, name, definition) }
-  } finally {
-    database.close()
-  }
-}
+  })
 
 /** Rewrites the statements up to the end of one transaction. Throws if a virtual table cannot be decoded. */
 const withVirtualTables = (items: ReadonlyArray<Item>): ReadonlyArray<Item> => {

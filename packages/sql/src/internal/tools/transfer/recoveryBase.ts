@@ -11,6 +11,7 @@ import * as Stream from "effect/Stream"
 import { rmSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../../sqlite/determinism/authorizer.ts"
+import { closing } from "../../sqlite/files/briefAccess.ts"
 import { urlOf } from "../../sqlite/files/inspectFile.ts"
 import { remainingCheck } from "../../sqlite/transfer/remainingCheck.ts"
 import { writesIn } from "./loggedWrites.ts"
@@ -116,14 +117,10 @@ export const locate = Effect.fnUntraced(function*(whole: RetainedLog, point: Poi
  * Whether the database already had tables when its log began, even if they were dropped later. Only older versions
  * accepted such a file.
  */
-const predatesLog = (file: string): boolean => {
-  const database = new DatabaseSync(urlOf(file), { readOnly: true })
-  try {
+const predatesLog = (file: string): boolean =>
+  closing(new DatabaseSync(urlOf(file), { readOnly: true }), (database) => {
     return database.prepare("SELECT 1 FROM sqlite_schema WHERE name = ? AND rowid > 1").get(ownTable) !== undefined
-  } finally {
-    database.close()
-  }
-}
+  })
 
 /**
  * Fails if the snapshot shows that some rows predate the log. Returns false if the snapshot is unreadable, and

@@ -5,7 +5,7 @@
 import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import type { Database } from "../../../sqlite/database/database.ts"
-import { bytesAt } from "../../../sqlite/files/bytesAt.ts"
+import { bytesAt } from "../../../sqlite/files/briefAccess.ts"
 import { storesQuery } from "../../../sqlite/hashes/writtenRows.ts"
 import { version } from "../../../sqlite/versions/runtime.ts"
 import { kindOf } from "../../../statements/parsing/statementKind.ts"
