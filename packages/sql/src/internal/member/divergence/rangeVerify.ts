@@ -12,7 +12,6 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { Database } from "../../sqlite/database/database.ts"
-import type { Contents } from "../../sqlite/hashes/rowHash.ts"
 import { encodeV2, scanEnd } from "../../statements/protocol/commandCodec.ts"
 import type { ControlCommand, Value } from "../../statements/protocol/statement.ts"
 import type { Call } from "../../workers/calls.ts"
@@ -63,12 +62,8 @@ const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, ra
 const retrying = (options: Options, range: ControlCommand<"verifyRange">, times: number = maxRetries) =>
   Effect.retry(commitRange(options, range), { times, schedule: retrySchedule })
 
-type Key = string | Resumable | undefined
-
-const idOf = (key: Key, tables: Contents["tables"] = []) => typeof key === "object" ? key.idOf(tables) : key
-
 /** Commits all ranges but `scanEnd`. Returns whether there was any. */
-const scanTables = Effect.fnUntraced(function*(options: Options, size: number, key: Key) {
+const scanTables = Effect.fnUntraced(function*(options: Options, size: number, { idOf, last }: Resumable) {
   // Hex digits double the size of a key.
   const maxKeyBytes = Math.floor(Math.min(options.maxCommandBytes, rangeBytes) / 4)
   const scanned = new Set<string>()
@@ -78,8 +73,8 @@ const scanTables = Effect.fnUntraced(function*(options: Options, size: number, k
     // Wait for reservations, because the call rolls back this member's open transaction.
     yield* options.awaitTurn
     const { bytes, tables } = yield* options.call("contents")
-    const range = { kind: "verifyRange", id: idOf(key, tables), maxKeyBytes } as const
-    const resumed = typeof key === "object" && key.last?.id === range.id ? key.last : undefined
+    const range = { kind: "verifyRange", id: idOf(tables), maxKeyBytes } as const
+    const resumed = last?.id === range.id ? last : undefined
     for (const { id, name } of tables) if (resumed !== undefined && name < resumed.table) scanned.add(id)
     for (const { id, name: table } of tables.filter(({ id }) => !scanned.has(id))) {
       let after = resumed?.table === table ? resumed.after : []
@@ -96,10 +91,10 @@ const scanTables = Effect.fnUntraced(function*(options: Options, size: number, k
   return times > 0
 })
 
-/** Makes every member hash all its rows, in ranges of `size` bytes. `key` gives each command its ID. */
-export const scan = Effect.fnUntraced(function*(options: Options, size: number, key?: Key) {
-  const hasProposed = yield* scanTables(options, size, key)
-  yield* retrying(options, { ...scanEnd, id: idOf(key) }, hasProposed ? maxRetries : 0)
+/** Makes every member hash all its rows, in ranges of `size` bytes. */
+export const scan = Effect.fnUntraced(function*(options: Options, size: number, progress: Resumable) {
+  const hasProposed = yield* scanTables(options, size, progress)
+  yield* retrying(options, { ...scanEnd, id: progress.idOf([]) }, hasProposed ? maxRetries : 0)
 })
 
 /**
@@ -108,9 +103,10 @@ export const scan = Effect.fnUntraced(function*(options: Options, size: number, 
  */
 export const verify = Effect.fnUntraced(function*(options: Options, key?: string) {
   const { bytes } = yield* options.call("contents")
-  if (bytes <= maxRoutineBytes) return yield* scan({ ...options, awaitTurn: Effect.void }, rangeBytes, key)
+  const fromStart = { idOf: () => key, last: undefined }
+  if (bytes <= maxRoutineBytes) return yield* scan({ ...options, awaitTurn: Effect.void }, rangeBytes, fromStart)
   const rows = Effect.logInfo("a background comparison of all rows has started").pipe(
-    Effect.andThen(scanTables(options, rangeBytes, key)),
+    Effect.andThen(scanTables(options, rangeBytes, fromStart)),
     Effect.onExit(({ _tag }) =>
       Effect.logInfo(`the background comparison of all rows ${_tag === "Success" ? "has ended" : "was aborted"}`)
     )

@@ -13,7 +13,7 @@ import type { ControlCommand } from "../../statements/protocol/statement.ts"
 const prefix = "resumable "
 
 export interface Resumable {
-  readonly idOf: (tables: Contents["tables"]) => string
+  readonly idOf: (tables: Contents["tables"]) => string | undefined
   readonly last: ControlCommand<"verifyRange"> | undefined
 }
 

@@ -14,6 +14,7 @@ import type { TableSources } from "../../sqlite/database/tableSources.ts"
 import type { ApplyPipeline } from "../../workers/applyPipeline.ts"
 import type { Call } from "../../workers/calls.ts"
 import type { ChangeFeed } from "../remote/changeFeed.ts"
+import { whenDue } from "../waiting.ts"
 import { type Subscriptions, subscriptionsOf } from "./subscriptions.ts"
 
 /** With more names than this, every command counts as observed, because the search would cost more than it saves. */
@@ -48,11 +49,9 @@ export const make = Effect.fnUntraced(
     const needsSources = yield* Latch.make()
     const load = Effect.gen(function*() {
       const current = schema
-      current.sources = yield* call("tableSources")
+      current.sources ??= yield* call("tableSources")
     })
-    yield* Effect.forkScoped(
-      Effect.forever(Effect.all([needsSources.await, Effect.ignoreCause(load), needsSources.close]))
-    )
+    yield* Effect.forkScoped(whenDue(needsSources, load))
     feed.onPoll = () => pipeline.flush()
     pipeline.isObserved = ({ payload }) => {
       if (feed.isAwaited) return true

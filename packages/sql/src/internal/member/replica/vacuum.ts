@@ -19,6 +19,7 @@ import type { Call } from "../../workers/calls.ts"
 import { isReply, replyOf } from "../backend/localBackend.ts"
 import type { FormatUpgrade } from "../versions/formatUpgrade.ts"
 import { lacking, olderMembers } from "../versions/memberSupport.ts"
+import { whenDue } from "../waiting.ts"
 
 type Node = Pick<Raft["Service"], "peers" | "propose" | "snapshot" | "status">
 
@@ -120,8 +121,6 @@ export class Vacuums {
         ? Effect.asVoid(raft.snapshot)
         : Effect.logWarning(`${this.#failure}. Remove the cause, and run VACUUM again`)
     )
-    const whenDue = <A, E>(isDue: Latch.Latch, work: Effect.Effect<A, E>) =>
-      Effect.forever(Effect.all([isDue.await, isDue.close, Effect.ignoreCause(work)]))
     return Effect.raceFirst(
       whenDue(this.#isReportDue, Effect.andThen(Effect.yieldNow, report)),
       whenDue(this.#hasRun, finish)

@@ -10,6 +10,7 @@ import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { ControlFields } from "../../statements/protocol/statement.ts"
+import { Condition } from "../waiting.ts"
 
 /** Reservations beyond this number are ignored. Their transactions continue optimistically. */
 const maxReservations = 1000
@@ -41,8 +42,8 @@ export class ReservationQueue {
   readonly #queue = new Map<string, Reservation>()
   #count = 0
   #lastBarrier = -1
-  /** Opened and replaced at each change. */
-  #changed = Latch.makeUnsafe()
+  readonly #changed = new Condition()
+  readonly until = this.#changed.until
 
   constructor(clock: Clock.Clock) {
     this.#clock = clock
@@ -83,7 +84,7 @@ export class ReservationQueue {
   setHolder(name: string, holder: string | undefined): void {
     const reservation = this.#queue.get(name)
     if (reservation !== undefined) reservation.holder = holder
-    this.#notify()
+    this.#changed.notify()
   }
 
   /** Applies a reservation command at cluster time `now`. */
@@ -108,7 +109,7 @@ export class ReservationQueue {
         ...ends
       })
       if (!skipsBarrier) this.#lastBarrier = position
-      this.#notify()
+      this.#changed.notify()
     }
   }
 
@@ -125,12 +126,7 @@ export class ReservationQueue {
 
   markDrained(name: string, member: string): void {
     this.#queue.get(name)?.drained.add(member)
-    this.#notify()
-  }
-
-  /** Waits until a condition on the queue holds. */
-  until(condition: () => boolean): Effect.Effect<void> {
-    return Effect.suspend(() => condition() ? Effect.void : Effect.andThen(this.#changed.await, this.until(condition)))
+    this.#changed.notify()
   }
 
   /** Drops the reservations that have expired at cluster time `now`. */
@@ -167,12 +163,6 @@ export class ReservationQueue {
     const reservation = this.#queue.get(name)
     this.#queue.delete(name)
     reservation?.ended.openUnsafe()
-    this.#notify()
-  }
-
-  #notify(): void {
-    const changed = this.#changed
-    this.#changed = Latch.makeUnsafe()
-    changed.openUnsafe()
+    this.#changed.notify()
   }
 }

@@ -4,13 +4,13 @@ import type * as Part from "effect-raft/Part"
 import * as Text from "effect-raft/shared/Text"
 import { type Command, CommandUnsupported, type StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
-import * as Latch from "effect/Latch"
 import type { Database } from "../../sqlite/database/database.ts"
 import { refusalIn, runsOf } from "../../sqlite/versions/refusals.ts"
 import * as Versions from "../../sqlite/versions/versionRecord.ts"
 import { isAboutVersions, tryDecode } from "../../statements/protocol/commandCodec.ts"
 import type { ControlCommand, Runtime } from "../../statements/protocol/statement.ts"
 import type { Call } from "../../workers/calls.ts"
+import { Condition } from "../waiting.ts"
 
 type Machine = StateMachine["Service"]
 
@@ -29,28 +29,19 @@ export class VersionGate {
    */
   readonly standings = new Map<string, "silent" | number>()
   readonly #call: Call<Database>
-  #changed = Latch.makeUnsafe()
+  readonly #changed = new Condition()
+  readonly until = this.#changed.until
 
   constructor(call: Call<Database>, own: Runtime) {
     this.#call = call
     this.own = own
   }
 
-  until(holds: () => boolean): Effect.Effect<void> {
-    return Effect.suspend(() => holds() ? Effect.void : Effect.andThen(this.#changed.await, this.until(holds)))
-  }
-
-  #notify(): void {
-    const changed = this.#changed
-    this.#changed = Latch.makeUnsafe()
-    changed.openUnsafe()
-  }
-
   /** Reads the record. A writer that fails here is damaged or awaits a restore, and applies no command either. */
   readonly load: Effect.Effect<void> = Effect.suspend(() => this.#call("versions")).pipe(
     Effect.map((record) => {
       this.record = record
-      return this.#notify()
+      return this.#changed.notify()
     }),
     Effect.catchDefect(() => Effect.void)
   )
@@ -126,7 +117,7 @@ export class VersionGate {
   #refuse(refusal: Versions.Refusal): CommandUnsupported {
     this.refusal = refusal
     this.generation++
-    this.#notify()
+    this.#changed.notify()
     return new CommandUnsupported({ detail: this.explain(refusal) })
   }
 

@@ -1,6 +1,6 @@
 /** The life cycle of a node's database: opening, checkpoints, snapshots, restores, and setting it aside. */
 import type { DatabaseSync } from "node:sqlite"
-import { Attachment } from "../../statements/protocol/attachment.ts"
+import type { Attachment } from "../../statements/protocol/attachment.ts"
 import type { FormatVersion, Position } from "../../statements/protocol/statement.ts"
 import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
 import { isAdopted } from "../files/inspectFile.ts"
@@ -239,8 +239,8 @@ export class StoredDatabase {
     return true
   }
 
-  writeRestore(bytes: Attachment | Uint8Array): void {
-    for (const chunk of bytes instanceof Attachment ? bytes.chunks : [bytes]) this.#replacement?.write(chunk)
+  writeRestore({ chunks }: Attachment): void {
+    for (const chunk of chunks) this.#replacement?.write(chunk)
   }
 
   /** Replaces the database with the restored one and returns its table names. */

@@ -9,9 +9,8 @@ import { isDropTable, kindOf } from "../../statements/parsing/statementKind.ts"
 import type { Rejection, Request, Value } from "../../statements/protocol/statement.ts"
 import { definitions, isFts5 } from "../database/catalog.ts"
 import { isTableFromQuery } from "../semantics/dateExpressions.ts"
-import { mayBeLocal } from "./errorClassification.ts"
 import { type Bytecode, callsLocale, exposesLocale, localeDenial, subprogramAt } from "./searchLocale.ts"
-import { withTrigger } from "./triggerSandbox.ts"
+import { rowsIfValid, withTrigger } from "./triggerSandbox.ts"
 import { isUnused } from "./unusedColumn.ts"
 
 interface Verdict {
@@ -157,10 +156,11 @@ export class SearchState {
     if (tokens[0]?.word === "pragma" || kindOf(text) === "schema" && !isTableFromQuery(tokens) && !isDropTable(text)) {
       return callsLocale(sql) ? { denial: localeDenial } : {}
     }
-    const program = this.#explain(text)
+    const program = rowsIfValid(this.#database, `EXPLAIN ${text}`)
     if (kindOf(text) !== "read") this.explained = { callsChanges: program.some(({ p4 }) => p4 === "changes(0)") }
     const tables = this.#tables ??= this.#readTables()
-    const sampleOf = (name: string) => this.#explain(`SELECT ${quote(name)} FROM main.${quote(name)}`)
+    const sampleOf = (name: string) =>
+      rowsIfValid(this.#database, `EXPLAIN SELECT ${quote(name)} FROM main.${quote(name)}`)
     const isSearchTable = (table: unknown) => [...tables.keys()].flatMap(sampleOf).some(({ p4 }) => p4 === table)
     if (exposesLocale(program, isSearchTable)) return { denial: localeDenial }
     const readsColumns = program.some(({ opcode }) => opcode === "VColumn")
@@ -188,15 +188,5 @@ export class SearchState {
       const state = new SearchState(sandbox)
       return writes.map((write) => state.#inspect(write)).find(({ denial }) => denial !== undefined) ?? {}
     })
-  }
-
-  /** Returns a statement's bytecode, or none if it does not compile. The statement reports its error when it runs. */
-  #explain(sql: string): Bytecode {
-    try {
-      return this.#database.prepare(`EXPLAIN ${sql}`).all()
-    } catch (error) {
-      if (mayBeLocal(error)) throw error
-      return []
-    }
   }
 }

@@ -30,9 +30,9 @@ const dependenciesOf = (database: DatabaseSync, sql: string): ReadonlyArray<stri
 }
 
 /** Runs one statement. Invalid SQL returns no rows, and reports its error later on the write connection. */
-const attempt = (sandbox: DatabaseSync, sql: string) => {
+export const rowsIfValid = (database: DatabaseSync, sql: string) => {
   try {
-    return sandbox.prepare(sql).all()
+    return database.prepare(sql).all()
   } catch (error) {
     if (mayBeLocal(error)) throw error
     return []
@@ -52,8 +52,8 @@ export const withTrigger = <A>(
   sql: string,
   inspect: (sandbox: DatabaseSync, writes: ReadonlyArray<string>) => A
 ): A => closing(new DatabaseSync(":memory:", { enableForeignKeyConstraints: false }), (sandbox) => {
-  for (const each of [...dependenciesOf(database, sql), sql]) attempt(sandbox, each)
-  const columns = attempt(sandbox, triggerColumns)
+  for (const each of [...dependenciesOf(database, sql), sql]) rowsIfValid(sandbox, each)
+  const columns = rowsIfValid(sandbox, triggerColumns)
   const table = quote(String(columns[0]?.["owner"]))
   const update = `UPDATE ${table} SET ${columns.map(({ name }) => `${quote(String(name))} = NULL`).join()}`
   return inspect(

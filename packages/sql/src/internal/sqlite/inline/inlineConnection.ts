@@ -4,7 +4,7 @@
  */
 import { DatabaseSync, type StatementSync } from "node:sqlite"
 import type { Request, ResultSet, Row } from "../../statements/protocol/statement.ts"
-import { isArray } from "../database/connection/preparedStatement.ts"
+import { valuesOf } from "../database/connection/preparedStatement.ts"
 import { recordOf } from "../database/connection/rowChunks.ts"
 import { maxRowBytes } from "./admission.ts"
 
@@ -58,8 +58,7 @@ export class InlineConnection {
       const rows: Array<Row> = []
       for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
         if (rows.length > 0 && this.#now() > deadline) throw overdue
-        const { value } = next
-        const values = isArray(value) ? value : Object.values(value)
+        const values = valuesOf(next.value)
         rows.push(form === "values" ? values : recordOf(names, values))
       }
       return { rows }

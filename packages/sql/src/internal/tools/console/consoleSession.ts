@@ -9,14 +9,14 @@ import { noOp } from "../../client/connection/harmlessPragmas.ts"
 import { assignedTo, isMisread } from "../../client/connection/keyPragmas.ts"
 import { ClientTransaction } from "../../client/transactions/clientTransaction.ts"
 import { isAdded } from "../../client/transactions/scriptTransactions.ts"
-import { isArray } from "../../sqlite/database/connection/preparedStatement.ts"
+import { valuesOf } from "../../sqlite/database/connection/preparedStatement.ts"
 import { type Backend, Transaction, type View } from "../../statements/backend.ts"
 import { noticeOf } from "../../statements/parsing/maintenance.ts"
 import { wellFormedPragmaOf } from "../../statements/parsing/pragma.ts"
 import { Savepoints } from "../../statements/parsing/savepoints.ts"
 import { scan, tokensOf } from "../../statements/parsing/scanner.ts"
 import { kindOf } from "../../statements/parsing/statementKind.ts"
-import type { Rejection, Request, ResultSet, Row, Value } from "../../statements/protocol/statement.ts"
+import type { Rejection, Request, ResultSet, Value } from "../../statements/protocol/statement.ts"
 import { labelled, labelOf } from "../../statements/protocol/statementLabel.ts"
 import { type CascadeGuard, type Guarded, isGuard, isStructural, schemaQuery } from "./cascadeGuard.ts"
 
@@ -41,8 +41,6 @@ export interface Totals {
 }
 
 type Running<A, E = never> = Effect.Effect<A, E | SqlError.SqlError>
-
-const valuesOf = (row: Row): ReadonlyArray<Value> => isArray(row) ? row : Object.values(row)
 
 const isRead = ({ sql }: Request): boolean => kindOf(sql) === "read"
 

@@ -7,6 +7,7 @@ import { commitSchema, CommitTable } from "../../../../src/internal/sqlite/datab
 import { Database } from "../../../../src/internal/sqlite/database/database.ts"
 import { FileStore } from "../../../../src/internal/sqlite/database/fileStore.ts"
 import { MemoryStore } from "../../../../src/internal/sqlite/database/memoryStore.ts"
+import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import { encodeV2 } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { commitCodes, commitIdOf } from "../../../../src/internal/statements/protocol/commitId.ts"
 import { pack } from "../../../../src/internal/statements/protocol/packedCommands.ts"
@@ -55,7 +56,7 @@ describe("a repeated command", () => {
       const { index } = one.database.describe()
       const restored = open("second.db")
       restored.database.beginRestore(index)
-      restored.database.writeRestore(one.database.serialize())
+      restored.database.writeRestore(new Attachment([one.database.serialize()]))
       restored.database.finishRestore()
       one.database.close()
       for (const other of [restored, open("first.db")]) {

@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
 import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
 import { ReadConnections } from "../../../../src/internal/sqlite/database/connection/readConnections.ts"
+import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import type { Command } from "../../../../src/internal/statements/protocol/statement.ts"
 import { command, OneDatabase, request } from "../../../OneDatabase.ts"
 import { seededRandom } from "../../../statements.ts"
@@ -50,7 +51,7 @@ const searching = [
 const reopen = ({ database }: OneDatabase): void => {
   const image = database.serialize()
   assert.isTrue(database.beginRestore(Number.MAX_SAFE_INTEGER))
-  database.writeRestore(image)
+  database.writeRestore(new Attachment([image]))
   database.finishRestore()
 }
 

@@ -17,6 +17,7 @@ import type { DatabaseSync } from "node:sqlite"
 import { Database } from "../../../../src/internal/sqlite/database/database.ts"
 import { FileStore } from "../../../../src/internal/sqlite/database/fileStore.ts"
 import type { Replacement } from "../../../../src/internal/sqlite/database/store.ts"
+import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import { encode } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { dumpOfFile } from "../../../dump.ts"
 import { command, request } from "../../../OneDatabase.ts"
@@ -173,7 +174,7 @@ describe("a full disk", () => {
       const before = dumpOfFile(file)
       for (store.isFull of [true, false]) {
         assert.isTrue(database.beginRestore(log.length))
-        const write = () => database.writeRestore(readFileSync(other))
+        const write = () => database.writeRestore(new Attachment([readFileSync(other)]))
         if (store.isFull) assert.throws(write, /ENOSPC/)
         else write()
         assert.strictEqual(dumpOfFile(file), before)

@@ -5,6 +5,7 @@ import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
 import type { Result } from "../../../../src/internal/sqlite/database/committedBatch.ts"
 import { findCorruption } from "../../../../src/internal/sqlite/files/integrity.ts"
 import { errcodeOf } from "../../../../src/internal/statements/errcode.ts"
+import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import type { Command } from "../../../../src/internal/statements/protocol/statement.ts"
 import { command, OneDatabase, request, summarize } from "../../../OneDatabase.ts"
 import { seededRandom } from "../../../statements.ts"
@@ -82,7 +83,7 @@ const inPlain = (plain: DatabaseSync, { steps }: Command): unknown => {
 const restore = ({ database }: OneDatabase, source: OneDatabase): void => {
   const image = source.database.serialize()
   database.beginRestore(Number.MAX_SAFE_INTEGER)
-  database.writeRestore(image)
+  database.writeRestore(new Attachment([image]))
   database.finishRestore()
 }
 

@@ -1,4 +1,5 @@
 import { assert, it } from "@effect/vitest"
+import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import { command, OneDatabase, request, summarize } from "../../../OneDatabase.ts"
 
 const databaseWith = (options: string, ...setup: ReadonlyArray<string>) => {
@@ -44,7 +45,7 @@ it("ORDER BY rank rejects a write for a stale index, and throws for a corrupt pa
   const start = (Number(one.value("SELECT rootpage FROM sqlite_schema WHERE name = 't'")) - 1) * 4096
   const image = one.database.serialize().fill(0xff, start, start + 8)
   one.database.beginRestore(Number.MAX_SAFE_INTEGER)
-  one.database.writeRestore(image)
+  one.database.writeRestore(new Attachment([image]))
   one.database.finishRestore()
   assert.throws(() => one.run(write), /page \d+/)
 })

@@ -13,6 +13,7 @@ import { DatabaseSync } from "node:sqlite"
 import { FileStore } from "../../../../src/internal/sqlite/database/fileStore.ts"
 import type { OwnDatabase } from "../../../../src/internal/sqlite/files/inspectFile.ts"
 import { decide } from "../../../../src/internal/sqlite/files/ownership.ts"
+import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import { memberLayer } from "../../../memberLayer.ts"
 import { OneDatabase } from "../../../OneDatabase.ts"
 import { temporaryDirectory } from "../../../temporaryDirectory.ts"
@@ -198,7 +199,7 @@ it.effect.each([false, true])(
       source.database.close()
       target.database.bindToDisk(7)
       target.database.beginRestore(1)
-      target.database.writeRestore(fs.readFileSync(other))
+      target.database.writeRestore(new Attachment([fs.readFileSync(other)]))
       target.database.finishRestore()
       assert.strictEqual(target.database.takeSetAside()?.category, isShared ? undefined : "orphaned")
       target.database.close()

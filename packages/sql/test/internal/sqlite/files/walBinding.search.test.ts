@@ -8,6 +8,7 @@ import { FileStore } from "../../../../src/internal/sqlite/database/fileStore.ts
 import { FileReplaced } from "../../../../src/internal/sqlite/files/fileGuard.ts"
 import { inspectFile } from "../../../../src/internal/sqlite/files/inspectFile.ts"
 import { withSource } from "../../../../src/internal/sqlite/transfer/sourceFile.ts"
+import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import { OneDatabase } from "../../../OneDatabase.ts"
 import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
@@ -55,7 +56,7 @@ const runMember = (file: string, diskId: number, version: 1 | 2 | 4 = 4) => {
   write("before a snapshot install")
   const snapshot = database.serialize()
   database.beginRestore(database.applied)
-  database.writeRestore(snapshot)
+  database.writeRestore(new Attachment([snapshot]))
   database.finishRestore()
   write("older")
   database.close()

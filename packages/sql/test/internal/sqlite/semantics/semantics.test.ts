@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
 import { maxResultBytes } from "../../../../src/internal/sqlite/database/connection/rowChunks.ts"
+import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import { digest } from "../../../../src/internal/statements/protocol/resultDigest.ts"
 import { command, OneDatabase, request, summarize } from "../../../OneDatabase.ts"
 
@@ -474,7 +475,7 @@ it("a restore reports every table and view", () => {
   ]
   const { index } = source.database.describe()
   assert.isTrue(target.database.beginRestore(index))
-  target.database.writeRestore(source.database.serialize())
+  target.database.writeRestore(new Attachment([source.database.serialize()]))
   assert.includeMembers([...target.database.finishRestore()], ["Users", "users", "v"])
 })
 

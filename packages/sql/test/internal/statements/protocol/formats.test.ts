@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Database } from "../../../../src/internal/sqlite/database/database.ts"
 import { MemoryStore } from "../../../../src/internal/sqlite/database/memoryStore.ts"
+import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import {
   decode,
   encode,
@@ -73,7 +74,7 @@ it("the upgrade to version 4 matches the golden value, and is stored", () => {
   const { database } = new OneDatabase(undefined, 4)
   const restored = new Database(new MemoryStore())
   restored.beginRestore(1)
-  restored.writeRestore(database.serialize())
+  restored.writeRestore(new Attachment([database.serialize()]))
   restored.finishRestore()
   assert.deepStrictEqual(restored.describe(), { term: 1, index: 1, version: 4 })
 })

@@ -15,7 +15,7 @@ const bindable = (params: ReadonlyArray<Value>): ReadonlyArray<Value> =>
   params.some(isEmptyBlob) ? params.map((value) => isEmptyBlob(value) ? emptyBlob : value) : params
 
 /** A type guard, needed because Node types every row as a record, even after `setReturnArrays`. */
-export const isArray = (row: Row): row is ReadonlyArray<Value> => Array.isArray(row)
+export const valuesOf = (row: Row): ReadonlyArray<Value> => Array.isArray(row) ? row : Object.values(row)
 
 function* withHeader(names: Row, rows: Iterable<Row>): Iterator<Row> {
   yield names
@@ -76,7 +76,7 @@ export class PreparedStatement {
     let bytes = 0
     try {
       for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
-        const values = isArray(next.value) ? next.value : Object.values(next.value)
+        const values = valuesOf(next.value)
         bytes += memoryOf(values)
         if (bytes > maxResultBytes) throw new ResultTooLarge()
         rows.push(form === "values" ? values : recordOf(this.#names, values))
