@@ -13,7 +13,7 @@ export const sqlStorage: ReadonlyArray<Row> = [
   {
     name: "vacuum-copies-a-corrupt-file",
     file: "sql/fileStore.ts",
-    find: "      assertPagesIntact(database)\n",
+    find: "closing(this.#openReader(), assertPagesIntact)",
     replace: "",
     removes: "checks a file's pages before VACUUM replaces it",
     test: "packages/sql/test/internal/sqlite/files/fileGuard.corruption.system.test.ts"

@@ -34,15 +34,10 @@ export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "prov
     // forever on the current schema.
     yield* backend.catchUp(optimisticRead)
     const { ignoresForeignKeys, steps } = command
-    const trial = Effect.map(
-      allowReplay(
-        writer.call("trial", { ignoresForeignKeys, steps }),
-        command instanceof Transaction ? command.replayCost : 0
-      ),
-      (result) => "rejection" in result ? result : undefined
-    )
-    const stopped = yield* orBusy(catchStopped(trial, (rejection) => ({ rejection })))
-    return stopped ?? (yield* backend.commit(command))
+    const replayCost = command instanceof Transaction ? command.replayCost : 0
+    const trial = allowReplay(writer.call("trial", { ignoresForeignKeys, steps }), replayCost)
+    const result = yield* orBusy(catchStopped(trial, (rejection) => ({ rejection })))
+    return "rejection" in result ? result : yield* backend.commit(command)
   })
   return {
     ...backend,

@@ -1,4 +1,4 @@
-/** Finds the members that may run 0.4.0, which stops applying at any command that is not encoded in version 1. */
+/** Finds the other members with a database, and the commands that their releases support. */
 import * as Effect from "effect/Effect"
 
 /**

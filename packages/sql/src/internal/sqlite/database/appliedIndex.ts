@@ -46,7 +46,8 @@ const insertByVersion = {
 
 export class AppliedIndex {
   readonly #connection: SqliteConnection
-  #now: Position
+  /** A change takes effect in the file with the next `persist`. */
+  now: Position
   /** The disk ID of the log that the database is bound to. */
   #log: number | null
   #sampled: Sampled
@@ -67,12 +68,12 @@ export class AppliedIndex {
     connection.control(`CREATE TABLE IF NOT EXISTS ${ownTable}
       (id INTEGER PRIMARY KEY, term INTEGER, position INTEGER, log INTEGER, second INTEGER, sample TEXT)`)
     const [row] = connection.rowsOf(`SELECT * FROM ${ownTable} WHERE id = 0`)
-    this.#now = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
+    this.now = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
     this.#log = typeof row?.["log"] === "number" ? row["log"] : null
     this.#sampled = { second: Number(row?.["second"] ?? 0), hash: String(row?.["sample"] ?? "") }
     this.outcomes = String(row?.["outcomes"] ?? "")
     this.isUnverified = row?.["unverified"] === 1
-    this.wasIntact = isIntact(this.#now, row)
+    this.wasIntact = isIntact(this.now, row)
     this.#setVersions(Versions.load(row?.["runtimes"], sqlite))
   }
 
@@ -102,25 +103,16 @@ export class AppliedIndex {
 
   /** Returns a function that restores the state that a command changes, for use after a rollback. */
   mark(): () => void {
-    const [now, sampled, versions] = [this.#now, this.#sampled, this.#versions]
+    const [now, sampled, versions] = [this.now, this.#sampled, this.#versions]
     return () => {
-      this.#now = now
+      this.now = now
       this.#sampled = sampled
       this.#versions = versions
     }
   }
 
-  get now(): Position {
-    return this.#now
-  }
-
-  /** Takes effect in the file with the next `persist`. */
-  set now(position: Position) {
-    this.#now = position
-  }
-
   get index(): number {
-    return this.#now.index
+    return this.now.index
   }
 
   get log(): number | null {
@@ -148,18 +140,18 @@ export class AppliedIndex {
   }
 
   move(position: Position): void {
-    this.#now = position
+    this.now = position
     this.persist()
   }
 
   /** Writes all fields to the internal table. */
   persist(): void {
-    const { index, term } = this.#now
+    const { index, term } = this.now
     const { hash, second } = this.#sampled
     const values = [term, index, this.#log, second, hash]
     const { version } = this.#connection
     if (version === 1) return this.#connection.control(insertInVersion1, ...values)
-    values.push(this.outcomes, this.isUnverified ? 1 : checksumOf(this.#now))
+    values.push(this.outcomes, this.isUnverified ? 1 : checksumOf(this.now))
     if (version === 5) values.push(this.#versions?.text ?? null)
     this.#connection.control(insertByVersion[version], ...values)
   }

@@ -1,6 +1,6 @@
 /** Queries on the SQLite schema catalog. */
 import type { DatabaseSync } from "node:sqlite"
-import { foldCase } from "../../statements/parsing/scanner.ts"
+import { foldCase, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import { tokenize } from "../../statements/parsing/tokenizer.ts"
 
 export const largestRowId: bigint = 2n ** 63n - 1n
@@ -20,6 +20,10 @@ export const virtualTables = (database: DatabaseSync): ReadonlyArray<string> => 
 
 /** Selects the name and definition of each virtual table. */
 export const definitions = `SELECT name, sql FROM sqlite_schema WHERE ${isVirtual}`
+
+/** The lowercased module name in a virtual table's definition. */
+export const moduleIn = (definition: string): string =>
+  unquoted(tokensOf(definition).find((_, at, tokens) => tokens[at - 1]?.word === "using"))
 
 /** Whether a virtual table's definition uses FTS5. */
 export const isFts5 = (definition: string): boolean => {

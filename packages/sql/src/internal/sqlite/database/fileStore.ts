@@ -173,7 +173,8 @@ export class FileStore implements Store {
   }
 
   compact(database: DatabaseSync): void {
-    this.#assertPagesIntact()
+    // The check needs its own connection, because it changes a pragma.
+    closing(this.#openReader(), assertPagesIntact)
     const part = `${temporaryPath(this.#file)}-0`
     const descriptor = openSync(part, "w", fileMode)
     try {
@@ -192,11 +193,6 @@ export class FileStore implements Store {
       rmSync(part, { force: true })
     }
     for (const id of this.#pinned.keys()) this.#superseded.add(id)
-  }
-
-  /** Uses its own connection, because the check changes a pragma. */
-  #assertPagesIntact(): void {
-    closing(this.#openReader(), assertPagesIntact)
   }
 
   #openReader(): DatabaseSync {

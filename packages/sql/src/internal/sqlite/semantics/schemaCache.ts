@@ -1,7 +1,7 @@
 /** A cache of table and view metadata, loaded on demand and cleared when the schema changes. */
 import { foldCase, quote, textOf, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import type { Value } from "../../statements/protocol/statement.ts"
-import { definitions as virtualDefinitions, hasContentOption, largestRowId } from "../database/catalog.ts"
+import { definitions as virtualDefinitions, hasContentOption, largestRowId, moduleIn } from "../database/catalog.ts"
 import { limitQueries, nearLimit } from "./autoincrement.ts"
 import { dateCalls, dateProbes, rowExpressions } from "./dateExpressions.ts"
 
@@ -61,9 +61,6 @@ const rowIdQueries = (table: string, column: string): RowIdQueries => ({
 
 /** The suffixes of the shadow tables in which full-text search and R*Tree allocate row IDs. */
 const shadowSuffixes = ["_content", "_docsize", "_rowid"]
-
-const moduleOf = (definition: string): string =>
-  unquoted(tokensOf(definition).find((_, at, tokens) => tokens[at - 1]?.word === "using"))
 
 export class SchemaCache {
   readonly #internal: Internal
@@ -159,7 +156,7 @@ export class SchemaCache {
     const definition = String(definitions[0]?.["sql"])
     return {
       name,
-      module: root === 0 ? moduleOf(definition) : undefined,
+      module: root === 0 ? moduleIn(definition) : undefined,
       columns: columns.map((column) => String(column["name"])),
       rowIds: stored.flatMap((table) => this.#rowIdsOf(table)),
       mayReplace: /replace/i.test(definition),

@@ -2,7 +2,7 @@
 import { DatabaseSync } from "node:sqlite"
 import { messageOf } from "../../statements/errcode.ts"
 import { quote, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
-import { hasContentOption } from "../database/catalog.ts"
+import { hasContentOption, moduleIn } from "../database/catalog.ts"
 import { ownTable, tableDenial } from "../determinism/authorizer.ts"
 import { isDeterministic } from "../determinism/errorClassification.ts"
 import { localReadDenial } from "../determinism/unreportedReads.ts"
@@ -30,10 +30,7 @@ const definitionsIn = (database: DatabaseSync): ReadonlyArray<Definition> => {
 }
 
 /** The lowercased module name of a virtual table, or "" for any other definition. */
-const moduleOf = ({ isVirtual, sql }: Definition): string => {
-  const tokens = isVirtual ? tokensOf(sql) : []
-  return unquoted(tokens[tokens.findIndex(({ word }) => word === "using") + 1])
-}
+const moduleOf = ({ isVirtual, sql }: Definition): string => isVirtual ? moduleIn(sql) : ""
 
 /** The value of a virtual table's option, or undefined if the option is absent. */
 const optionOf = ({ sql }: Definition, option: string): string | undefined => {

@@ -14,7 +14,7 @@ const isEmptyBlob = (value: Value): boolean => value instanceof Uint8Array && va
 const bindable = (params: ReadonlyArray<Value>): ReadonlyArray<Value> =>
   params.some(isEmptyBlob) ? params.map((value) => isEmptyBlob(value) ? emptyBlob : value) : params
 
-/** A type guard, needed because Node types every row as a record, even after `setReturnArrays`. */
+/** Accepts both forms, because Node types every row as a record, even after `setReturnArrays`. */
 export const valuesOf = (row: Row): ReadonlyArray<Value> => Array.isArray(row) ? row : Object.values(row)
 
 function* withHeader(names: Row, rows: Iterable<Row>): Iterator<Row> {
