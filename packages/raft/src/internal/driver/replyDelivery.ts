@@ -32,7 +32,7 @@ export class ReplyDelivery {
     const { machine, status } = this.options
     this.isHolding = this.mustHold
     if (this.isHolding) machine.holdReplies()
-    else if (this.wasQuarantined || status().replies === "Discard") machine.discardReplies()
+    else if (status().replies === "Discard") machine.discardReplies()
     else machine.notify()
   }
 

@@ -15,7 +15,6 @@ interface Rules {
   /** What happens to reads, including the readiness probe. An error rejects them. */
   readonly reads: "Serve" | "Hold" | Busy
   readonly changes: "Serve" | "Hold"
-  /** `ReplyDelivery` also discards the replies of each batch that starts during a quarantine. */
   readonly replies: "Serve" | "Hold" | "Discard"
   /** Why no snapshot may be taken. A diverged state machine refuses by itself; see `ApplyTarget.markDiverged`. */
   readonly noSnapshot: string | undefined
@@ -27,10 +26,16 @@ const serving: Rules = { reads: "Serve", changes: "Serve", replies: "Serve", noS
 
 /** The conditions in order of precedence, and how each differs from `serving`. ARCHITECTURE.md lists their causes. */
 const table = {
-  Diverged: { reads: divergedError, changes: "Hold", isBlocked: true },
+  Diverged: { reads: divergedError, changes: "Hold", replies: "Discard", isBlocked: true },
   Damaged: { reads: damagedError, changes: "Hold", isBlocked: true },
   Blocked: { isBlocked: true },
-  Quarantined: { reads: quarantinedError, changes: "Hold", noSnapshot: quarantinedSnapshot, isBlocked: true },
+  Quarantined: {
+    reads: quarantinedError,
+    changes: "Hold",
+    replies: "Discard",
+    noSnapshot: quarantinedSnapshot,
+    isBlocked: true
+  },
   Rechecking: { reads: "Hold", changes: "Hold", noSnapshot: quarantinedSnapshot },
   Skipping: { reads: "Hold", replies: "Discard" },
   Fetching: { replies: "Discard" },

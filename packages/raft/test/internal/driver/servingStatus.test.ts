@@ -64,7 +64,8 @@ it("keeps the restrictions of every condition, in every combination", () => {
     const haltError = halt && { Blocked: undefined, Damaged: damagedError, Diverged: divergedError }[halt]
     const error = haltError ?? (quarantine === quarantined ? quarantinedError : undefined)
     const isInDoubt = quarantine !== released || replay.isUnverified || (replay.isDue && !isBlocked)
-    const discards = fetch.isActive || (replay.isUnverified && isBlocked)
+    const isWrong = halt === "Diverged" || quarantine === quarantined
+    const discards = isWrong || fetch.isActive || (replay.isUnverified && isBlocked)
     assert.include(trackStatus(facts)(), {
       isBlocked,
       reads: error ?? (isInDoubt || fetch.isAhead ? "Hold" : "Serve"),
