@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { readdirSync, readFileSync, renameSync, rmSync } from "node:fs"
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { corrupt, effectRaft, filesOf, fill, fillDatabase, temporary } from "./Directory.ts"
@@ -187,6 +187,15 @@ describe("effect-raft doctor", () => {
       const { advice, damage: [found] } = JSON.parse(damaged.out)
       assert.deepStrictEqual([damaged.code, found._tag, found.path], [1, "Lost", join(directory, name)])
       assert.isAbove(advice.steps.length, 1)
+    }))
+
+  it.effect("prints the recovery steps if only a lock file remains, but not for an ambiguous directory", () =>
+    Effect.gen(function*() {
+      const directory = yield* temporary
+      writeFileSync(join(directory, "lock"), "")
+      assert.include((yield* effectRaft("doctor", directory)).err, "Recovery steps")
+      for (const name of ["a.db", "b.db"]) writeFileSync(join(directory, name), "")
+      assert.match((yield* effectRaft("doctor", directory)).err, /specify one of them$/)
     }))
 
   it.effect("prints a one-line error for a path that is not a data directory", () =>

@@ -16,12 +16,7 @@ import * as Data from "effect/Data"
  * @category errors
  * @since 0.1.0
  */
-export class Failure extends Data.TaggedError("Failure")<{
-  readonly code: 1 | 2
-  readonly sentence?: string
-  /** The argument of `nothingChanged`, for use in another message. */
-  readonly reason?: string
-}> {}
+export class Failure extends Data.TaggedError("Failure")<{ readonly code: 1 | 2; readonly sentence?: string }> {}
 
 /**
  * Creates the failure for a request that was rejected without any change (exit code 2).
@@ -30,7 +25,7 @@ export class Failure extends Data.TaggedError("Failure")<{
  * @since 0.1.0
  */
 export const nothingChanged = (reason: string): Failure =>
-  new Failure({ code: 2, sentence: `Nothing was changed: ${reason}`, reason })
+  new Failure({ code: 2, sentence: `Nothing was changed: ${reason}` })
 
 /**
  * Any error that a subcommand can fail with.

@@ -7,7 +7,7 @@ import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
 import type { Cluster } from "../connection/connect.ts"
 import * as DataMembers from "../console/dataMembers.ts"
-import { Failure } from "../terminal/failure.ts"
+import { Failure, nothingChanged } from "../terminal/failure.ts"
 
 interface InTable {
   /** The table of a `SqlQueue`. */
@@ -71,5 +71,6 @@ export const targetOf = Effect.fnUntraced(
   Effect.mapError((error) => new Failure({ code: 1, sentence: messageOf(error) }))
 )
 
+/** An error's text for use in another message, without the prefix that `nothingChanged` adds. */
 export const messageOf = (error: { readonly message: string }): string =>
-  error instanceof Failure ? error.reason ?? error.sentence ?? "" : error.message
+  error instanceof Failure ? (error.sentence ?? "").replace(nothingChanged("").sentence ?? "", "") : error.message
