@@ -13,7 +13,6 @@ import type * as Machine from "../service/stateMachine.ts"
 import { diagnoseLater } from "../service/upgrade/missingService.ts"
 import * as ChangeStream from "../service/watch/changeStream.ts"
 import * as ClientStreams from "../service/watch/clientStreams.ts"
-import * as WatchScheduler from "../service/watch/watchScheduler.ts"
 import * as WatchStream from "../service/watch/watchStream.ts"
 import * as PendingService from "./pendingService.ts"
 
@@ -38,13 +37,11 @@ export interface Gate {
 const gated = Effect.fnUntraced(function*(propose: TypedClient.Propose, { isOpen, wait }: Gate) {
   // Fork outside the node's scope: an interrupted fiber would never resume its caller. `wait` ends when the node stops.
   const run = Effect.runForkWith(yield* Effect.context<never>())
-  const proposeWhenOpen: TypedClient.Propose = (command, applied) =>
+  const proposeWhenOpen = (command: string, applied?: CallSpans.Applied) =>
     Effect.suspend(() => isOpen() ? propose(command, applied) : Effect.andThen(wait, propose(command, applied)))
-  const { submit: submitNow } = propose
-  if (submitNow === undefined) return proposeWhenOpen
   const submit: TypedClient.Propose["submit"] = (command, resume, applied) =>
     isOpen()
-      ? submitNow(command, resume, applied)
+      ? propose.submit(command, resume, applied)
       : void run(Effect.map(Effect.exit(proposeWhenOpen(command, applied)), resume))
   return Object.assign(proposeWhenOpen, { submit })
 })
@@ -61,9 +58,8 @@ const enabledIn = (feed: ChangeNotifier, parts: HostedServices, part: HostedServ
   }
 }
 
-interface Node {
+interface Node extends WatchStream.Node {
   readonly raft: Raft.Raft["Service"]
-  readonly feed: ChangeNotifier
   readonly propose: TypedClient.Propose
   /** Delays the commands of all typed services, if they share the node with parts. */
   readonly gate: Gate | undefined
@@ -72,7 +68,6 @@ interface Node {
 export const connect = Effect.fnUntraced(function*(parts: HostedServices, node: Node, options: Raft.Options) {
   const { feed, gate, raft } = node
   const { codecs } = optionsOf(parts)
-  const watchable = { feed, read: raft.read, watches: WatchScheduler.of({ feed, read: raft.read }) }
   const { requestTimeout } = yield* RaftConfig
   const propose = gate === undefined ? node.propose : yield* gated(node.propose, gate)
 
@@ -93,7 +88,7 @@ export const connect = Effect.fnUntraced(function*(parts: HostedServices, node: 
     const client = ClientStreams.attach(TypedClient.make(part.described, codecs, access, prefix, callOf), {
       watch: (watched) =>
         Stream.mapEffect(
-          WatchStream.results(watchable, { ...watched, tag: prefix + watched.tag }),
+          WatchStream.results(node, { ...watched, tag: prefix + watched.tag }),
           TypedClient.queryCompletion(part.described.queries[watched.tag])
         ),
       changes: (after) =>

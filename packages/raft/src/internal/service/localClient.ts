@@ -20,13 +20,10 @@ import { isWithoutEffect, replyOf } from "./stateMachine.ts"
 import type { Change } from "./watch/changeStream.ts"
 
 export interface Propose {
-  /** Calls `applied` before the effect completes, unless the node is a mock. */
+  /** Calls `applied` before the effect completes. */
   (command: string, applied?: CallSpans.Applied): Effect.Effect<unknown, RequestError>
-  /**
-   * The callback variant of the function above. A mock of that function lacks this property, so no command can bypass
-   * the mock.
-   */
-  readonly submit?: (command: string, resume: Resume, applied?: CallSpans.Applied) => void
+  /** The callback variant of the function above. */
+  readonly submit: (command: string, resume: Resume, applied?: CallSpans.Applied) => void
 }
 
 interface Node<Options> {
@@ -76,26 +73,18 @@ const resultOf = (exit: Parameters<Resume>[0], hasErrors: boolean): Effect.Effec
   return hasErrors ? replyOf(copyOf(exit.value)) : Effect.succeed(copyOf(exit.value))
 }
 
-const commandOf = (
-  propose: Propose,
-  call: CallSpans.Call,
-  encode: (payload: unknown) => string,
-  hasErrors: boolean
-): Operate<unknown> => {
-  const { submit } = propose
-  if (submit === undefined) {
-    return (payload = {}) =>
-      CallSpans.during(call, (applied) => {
-        const reply = Effect.map(propose(encode(payload), applied), copyOf)
-        return hasErrors ? Effect.flatMap(reply, replyOf) : reply
-      })
-  }
-  return (payload = {}) =>
+const commandOf =
+  (
+    { submit }: Propose,
+    call: CallSpans.Call,
+    encode: (payload: unknown) => string,
+    hasErrors: boolean
+  ): Operate<unknown> =>
+  (payload = {}) =>
     CallSpans.callback(
       call,
       (resume, applied) => submit(encode(payload), (exit) => resume(resultOf(exit, hasErrors)), applied)
     )
-}
 
 /**
  * Converts an event to the change that consumers receive. Returns undefined if the command failed or belongs to another

@@ -21,7 +21,7 @@ export interface Watched {
 
 export interface Node extends WatchScheduler.Node {
   /** Shared by all watches on the node. */
-  readonly watches?: WatchScheduler.WatchScheduler
+  readonly watches: WatchScheduler.WatchScheduler
 }
 
 /**
@@ -31,22 +31,21 @@ const minPollInterval = 100
 
 /** The results of a query. The first has the consistency in `options`; later ones are read from this node's state. */
 export const results = (
-  { watches, ...node }: Node,
+  node: Node,
   { options = {}, payload = {}, tag }: Watched
 ): Stream.Stream<unknown, RequestError> => {
   const request = { tag, payload }
   const maxAge = Millis.ofMaxAge(options.maxAge)
-  const scheduler = watches ?? new WatchScheduler.WatchScheduler(node)
   const nextResult = (
     last: WatchScheduler.VersionedResult
   ): Effect.Effect<WatchScheduler.VersionedResult, RequestError> =>
-    maxAge === Number.POSITIVE_INFINITY ? scheduler.next(request, last) : poll(node, request, last, maxAge)
+    maxAge === Number.POSITIVE_INFINITY ? node.watches.next(request, last) : poll(node, request, last, maxAge)
   const start: WatchScheduler.VersionedResult | undefined = undefined
   return Stream.unfold<WatchScheduler.VersionedResult | undefined, unknown, RequestError, never>(
     start,
     (last) =>
       Effect.map(
-        last === undefined ? scheduler.first(request, options) : nextResult(last),
+        last === undefined ? node.watches.first(request, options) : nextResult(last),
         (now) => [now.value, now] as const
       )
   )

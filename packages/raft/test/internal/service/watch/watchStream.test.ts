@@ -10,8 +10,12 @@ import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import { ChangeNotifier } from "../../../../src/internal/commands/changes/changeNotifier.ts"
 import { RerunBatch } from "../../../../src/internal/service/localQueries.ts"
+import { type Node, WatchScheduler } from "../../../../src/internal/service/watch/watchScheduler.ts"
 import * as WatchStream from "../../../../src/internal/service/watch/watchStream.ts"
 import { settle } from "../../../fixtures/VirtualTime.ts"
+
+const watchOn = (node: Node, watched: WatchStream.Watched) =>
+  WatchStream.results({ ...node, watches: new WatchScheduler(node) }, watched)
 
 /** The number of query runs. */
 let runs = 0
@@ -175,7 +179,7 @@ describe("a watched query", () => {
         feed.restored({ term: 1, index: 1 }, [])
         return values.shift() ?? assert.fail("the query ran too often")
       })
-      const watch = WatchStream.results({ feed, read }, { tag: "Sum", payload: {}, options: undefined })
+      const watch = watchOn({ feed, read }, { tag: "Sum", payload: {}, options: undefined })
       assert.deepStrictEqual(yield* Stream.runCollect(Stream.take(watch, 2)), [1, 2])
     }))
 
@@ -185,7 +189,7 @@ describe("a watched query", () => {
         let runs = 0
         const emitted: Array<unknown> = []
         const read = reader(() => ++runs < 3 ? 1 : 2)
-        const watch = WatchStream.results(
+        const watch = watchOn(
           { feed: new ChangeNotifier(), read },
           { tag: "Sum", payload: {}, options: { maxAge } }
         )
@@ -204,7 +208,7 @@ describe("a watched query", () => {
         const respond = reader(() => attempts)
         const read = (query: unknown) =>
           Effect.suspend(() => ++attempts === 2 ? Effect.fail(new Busy({ retryAfter: 100 })) : respond(query))
-        const watch = WatchStream.results({ feed, read }, { tag: "Sum", payload: {}, options })
+        const watch = watchOn({ feed, read }, { tag: "Sum", payload: {}, options })
         const emitted = yield* Effect.forkChild(Stream.runCollect(Stream.take(watch, 2)), { startImmediately: true })
         feed.restored({ term: 1, index: 1 }, [])
         yield* TestClock.adjust(99)
@@ -230,7 +234,7 @@ describe("a watched query", () => {
           let names = "ab"
           const [feed, read] = [new ChangeNotifier(), reader(() => resultOf(names))]
           const emitted: Array<string> = []
-          const watch = WatchStream.results({ feed, read }, { tag: "Sum", payload: {}, options })
+          const watch = watchOn({ feed, read }, { tag: "Sum", payload: {}, options })
           yield* Effect.forkChild(Stream.runForEach(watch, () => Effect.sync(() => emitted.push(names))))
           for (names of ["ab", "ab", "ba"]) {
             feed.restored({ term: 1, index: 1 }, [])
