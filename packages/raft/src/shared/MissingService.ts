@@ -1,12 +1,13 @@
 /**
- * Lets `@effect-raft/node` distinguish a member that lacks a service from one that is unreachable.
+ * Lets other packages distinguish a member that lacks a service from one that is unreachable or busy.
  *
  * @since 0.7.0
  */
 import { Busy } from "../RaftError.ts"
 
 /**
- * The `ServicePending` error of a local client, if a connected member runs a version without the service.
+ * The `ServicePending` error of a local client, if a connected member runs a version without the service. It is
+ * also the `Unsupported` error of a remote client, if a member does not serve a part's requests or queries to it.
  *
  * @category errors
  * @since 0.7.0

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import * as Option from "effect/Option"
 import { Busy, NotLeader, Unknown } from "../../../RaftError.ts"
+import { MissingService } from "../../../shared/MissingService.ts"
 import * as Monotonic from "../../../shared/Monotonic.ts"
 import * as SessionKey from "../../commands/sessions/sessionKey.ts"
 import { hasCapacity } from "../../primitives/batchLimits.ts"
@@ -16,7 +17,6 @@ import type { RequestOptions, Response } from "../protocol/partContract.ts"
 import { decodeFailure, type Failure as CallFailure, isChunk } from "../protocol/partMessages.ts"
 import { type Failover, type Failure, isFailure, type MemberResponse } from "./failover.ts"
 import * as PendingCalls from "./pendingCalls.ts"
-import { busyFor } from "./replyDecoder.ts"
 import { RetryPolicy } from "./retryPolicy.ts"
 
 type Head = Pick<CallPart, "part" | "call" | "wait">
@@ -68,7 +68,10 @@ const attemptFailureOf = (result: MemberResponse | Failure): AttemptFailure => {
     const reason = detail ?? "this member is behind"
     return { error: new Busy({ kind: "Unavailable", retryAfter: pause, reason }), mayHaveRun: false }
   }
-  if (outcome && "absent" in outcome) return { error: busyFor(outcome.absent), mayHaveRun: false, absentOn: member }
+  if (outcome && "absent" in outcome) {
+    const error = new MissingService({ kind: "Unsupported", retryAfter: 1000, reason: outcome.absent })
+    return { error, mayHaveRun: false, absentOn: member }
+  }
   const error = outcome && "refused" in outcome ? Option.getOrUndefined(decodeFailure(outcome.refused)) : undefined
   return { error: error ?? lost, mayHaveRun: error?._tag !== "NotLeader" && error?._tag !== "Busy" }
 }

@@ -1,4 +1,5 @@
 /** Maps failures to `SqlError` reasons, according to whether the write did not happen or may have happened. */
+import { MissingService } from "effect-raft/shared/MissingService"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { SqlError } from "effect/sql"
@@ -78,9 +79,8 @@ export const OnOutage = Context.Reference<() => void>("@effect-raft/sql/OnOutage
 export const describeFailure = (cause: Failure): string =>
   cause._tag === "Unknown" ? cause.unreachable?.message ?? "the cluster did not respond in time" : cause.message
 
-/** Whether a remote client has found no member that serves SQL. Members report this only in the reason. */
-const isUnserved = (cause: Failure): boolean =>
-  cause._tag === "Busy" && cause.kind === "Unsupported" && cause.message.includes("accepts no requests for")
+/** Whether a remote client has found no member that serves SQL. */
+const isUnserved = (cause: Failure): boolean => cause instanceof MissingService && cause.kind === "Unsupported"
 
 /** The error for a request that did not happen: there is no leader, or the node is overloaded or serves no clients. */
 export const unavailable = (cause: Failure): Failed =>
