@@ -3,6 +3,8 @@
  *
  *     pnpm mutate FILE…            generates and runs all removal mutants of these files
  *     pnpm mutate --changed [BASE] the same for the lines changed since a commit (default: the merge base with main)
+ *       --tests GLOB               runs only these test files, from any folder. It can be repeated
+ *       --seconds 10               starts no further test against one mutant after this time
  *     pnpm mutate [name…]          runs the named mutants in scripts/mutants, or only those given
  *       --all                      runs the remaining test layers after one has failed
  *       --layers walks,model       runs only these layers
@@ -14,7 +16,7 @@
  *
  * Mutants are applied in copies of the project. A result is kept until its mutant is run again.
  */
-import { existsSync, writeFileSync } from "node:fs"
+import { existsSync, globSync, writeFileSync } from "node:fs"
 import { join, relative, resolve, sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
@@ -22,8 +24,7 @@ import { mutants } from "./mutants/all.ts"
 import { type Bench, makeBench, tryWith } from "./mutants/bench.ts"
 import { changedLines } from "./mutants/changed.ts"
 import { applyTo, areaOf, type Mutant } from "./mutants/Mutant.ts"
-import type { Removal } from "./mutants/removals.ts"
-import { search } from "./mutants/search.ts"
+import { type Options, search } from "./mutants/search.ts"
 import * as Evidence from "./mutation/evidence.ts"
 import * as Findings from "./mutation/findings.ts"
 import * as MeasuredCommit from "./pages/measuredCommit.ts"
@@ -98,21 +99,22 @@ const report = async (
 }
 
 /** Runs the removal mutants of these files, and prints the survivors. */
-const runRemovals = async (
-  files: ReadonlyArray<string>,
-  minutes: number,
-  isWanted: (removal: Removal) => boolean
-): Promise<void> => {
-  const { killed, survivors, untested } = await search(root, files, { isWanted, minutes, onProgress: console.error })
-  for (const survivor of survivors) console.log(survivor)
-  console.log(`${killed} killed, ${survivors.length} survived${untested > 0 ? `, ${untested} not run in time` : ""}`)
+const runRemovals = async (files: ReadonlyArray<string>, options: Options): Promise<void> => {
+  const { killed, survivors, timeouts, untested } = await search(root, files, options)
+  for (const message of [...timeouts, ...survivors]) console.log(message)
+  const late = untested > 0 ? `, ${untested} not run in time` : ""
+  console.log(`${killed} killed, ${timeouts.length} timed out, ${survivors.length} survived${late}`)
 }
+
+const fromRoot = (file: string): string => relative(root, resolve(file)).split(sep).join("/")
 
 const main = async (): Promise<void> => {
   const { positionals, values } = parseArgs({
     allowPositionals: true,
     options: {
       changed: { type: "boolean", default: false },
+      tests: { type: "string", multiple: true },
+      seconds: { type: "string", default: "10" },
       all: { type: "boolean", default: false },
       layers: { type: "string" },
       new: { type: "boolean", default: false },
@@ -121,19 +123,18 @@ const main = async (): Promise<void> => {
       print: { type: "boolean", default: false }
     }
   })
-  const minutes = Number(values.minutes)
+  const tests = values.tests === undefined ? undefined : globSync(values.tests).map(fromRoot)
+  if (tests?.length === 0) throw new Error(`no test file matches ${values.tests}`)
+  const options = { minutes: Number(values.minutes), seconds: Number(values.seconds), tests, onProgress: console.error }
   if (values.changed) {
     const changed = changedLines(root, positionals[0])
-    return runRemovals(
-      [...changed.keys()],
-      minutes,
-      ({ file, first, last }) => changed.get(file)?.(first, last) === true
-    )
+    return runRemovals([...changed.keys()], {
+      ...options,
+      isWanted: ({ file, first, last }) => changed.get(file)?.(first, last) === true
+    })
   }
   const files = positionals.filter((name) => name.endsWith(".ts") && existsSync(name))
-  if (files.length > 0) {
-    return runRemovals(files.map((file) => relative(root, resolve(file)).split(sep).join("/")), minutes, () => true)
-  }
+  if (files.length > 0) return runRemovals(files.map(fromRoot), { ...options, isWanted: () => true })
   return runMutants(positionals, values)
 }
 

@@ -8,6 +8,8 @@ import { runNode } from "../runners/runNode.ts"
 export interface Round {
   readonly test: string
   readonly removed?: number | undefined
+  /** The positions of the tests to run. Default: all. */
+  readonly only?: ReadonlyArray<number>
 }
 
 export interface Plan {
@@ -16,26 +18,31 @@ export interface Plan {
   readonly results: string
 }
 
-/** `repeat.ts` writes one result when a round starts, and one when it ends. */
+/** `repeat.ts` writes one result when a round or a test starts, and one when a round ends. */
 export type Result = { readonly index: number } | Ended & { readonly index: number }
 
 export interface Ended {
-  readonly passed: number
-  /** The first test that failed. */
-  readonly failed?: string | undefined
+  readonly passed: ReadonlyArray<Case>
+  readonly failure?: "error" | "timeout" | undefined
+}
+
+/** One test of a file. */
+export interface Case {
+  /** The number of the file's tests that start before it. */
+  readonly position: number
   readonly seconds: number
   /** The switches that the test reached. */
   readonly reached: ReadonlyArray<number>
 }
 
 /** The time allowed for Vitest to start the first round, in seconds. */
-const startupSeconds = 60
+const startupSeconds = 120
 
 const lastIndex = (results: ReadonlyArray<Result>): number => results.at(-1)?.index ?? -1
 
 /**
- * Runs the rounds in the project copy at `root`, several per process. A round that exceeds `seconds` or exits the
- * process counts as failed, and a new process runs the remaining rounds.
+ * Runs the rounds in the project copy at `root`, several per process. A test that exceeds `seconds` or exits the
+ * process fails its round. If the process is lost, a new one runs the remaining rounds.
  */
 export const run = async (
   root: string,
@@ -51,22 +58,22 @@ export const run = async (
   const limit = `--testTimeout=${seconds * 1000}`
   const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", script, limit, "--maxWorkers=1"]
   const env = { ...outerEnvironment(), REPEAT: path }
-  const progress = () => statSync(plan.results).size
-  const end = await runNode(args, { cwd: root, env, stdio: "ignore" }, (startupSeconds + seconds) * 1000, progress)
+  const startBy = performance.now() + startupSeconds * 1000
+  // Until the first result, the passing of the startup time counts as progress.
+  const progress = () => statSync(plan.results).size || Math.min(performance.now(), startBy)
+  const end = await runNode(args, { cwd: root, env, stdio: "ignore" }, (seconds + 2) * 1000, progress)
   const results = readFileSync(plan.results, "utf8").split("\n").filter((line) => line !== "")
     .map((line): Result => JSON.parse(line))
   rmSync(folder, { recursive: true })
-  const ended = results.filter((result) => "seconds" in result)
+  const ended = results.filter((result) => "passed" in result)
   const next = lastIndex(results) + 1
   if (next === 0) throw new Error(`${rounds[0]?.test} did not start`)
-  if (ended.length < next) {
-    ended.push({
-      index: next - 1,
-      passed: 0,
-      failed: end === "timeout" ? "timed out" : "the process exited",
-      seconds,
-      reached: []
-    })
-  }
-  return next === rounds.length ? ended : [...ended, ...await run(root, rounds.slice(next), seconds)]
+  if (ended.length < next) ended.push({ index: next - 1, passed: [], failure: end === "timeout" ? end : "error" })
+  if (next === rounds.length) return ended
+  // The new process skips the remaining rounds of the removals that have failed.
+  const killed = new Set(
+    ended.flatMap(({ failure, index }) => failure === undefined ? [] : rounds[index]?.removed ?? [])
+  )
+  const rest = rounds.slice(next).map((round) => killed.has(round.removed ?? -1) ? { ...round, only: [] } : round)
+  return [...ended, ...await run(root, rest, seconds)]
 }

@@ -2,7 +2,7 @@
  * Searches for removal mutants that survive the tests.
  *
  * A copy of the project gets a runtime switch for each removal. The tests first run unmutated, to record which switches
- * each one reaches. Then each test file runs once per removal that it reaches, until a test fails. The tests closest to
+ * each one reaches. Then each test runs once per removal that it reaches, until a test fails. The tests closest to
  * a source file run first, and fast ones before slow ones.
  */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
@@ -13,41 +13,47 @@ import * as Evidence from "../mutation/evidence.ts"
 import * as Scratch from "../mutation/scratch.ts"
 import { areaOf } from "./Mutant.ts"
 import { type Removal, removalsOf } from "./removals.ts"
-import { type Ended, type Round, run } from "./rounds.ts"
+import { type Case, type Ended, type Round, run } from "./rounds.ts"
 import { type Numbered, withSwitches } from "./switches.ts"
 
-/** The timeout for an unmutated test file, in seconds. */
+/** The timeout for an unmutated test, in seconds. */
 const baselineTimeout = 30
 
-/** The total test time allowed per removal, in seconds. */
-const secondsPerMutant = 10
-
-/** The number of rounds that share a process. */
-const roundsPerProcess = 40
+/** The number of removals, or of unmutated test files, that share a process. */
+const perProcess = 25
 
 /** Test layers that are skipped: they are slow, or start child processes, where switches have no effect. */
 const slowLayers = ["crashes", "walks", "model", "wholenode", "simulation", "processes"]
 
 /** A removal and its test results. */
 interface Candidate extends Numbered {
-  isKilled: boolean
+  failure: Ended["failure"]
   /** Whether time ran out before all of its tests had run. */
   isUnfinished: boolean
-  isReached: boolean
-  /** The seconds spent on test files that did not kill it. */
-  spent: number
+  /** The number of tests that reach it. */
+  reachedBy: number
+  /** The tests that it has survived. */
+  readonly survived: Array<Test>
 }
 
-/** A test file that passes unmutated. */
-interface Test extends Ended {
-  readonly test: string
+/** A test that passes unmutated. */
+interface Test extends Case {
+  readonly file: string
 }
 
-/** A test file to run against a removal. */
+/** The tests to run against a removal. */
 interface Job {
   readonly candidate: Candidate
-  readonly test: Test
+  readonly tests: ReadonlyArray<Test>
 }
+
+const isAlive = ({ failure }: Candidate): boolean => failure === undefined
+
+/** The first tests that start within `seconds`. */
+const within = (seconds: number, tests: ReadonlyArray<Test>): ReadonlyArray<Test> =>
+  tests.filter((_, index) => secondsOf(tests.slice(0, index)) < seconds)
+
+const secondsOf = (tests: ReadonlyArray<Test>): number => tests.reduce((sum, { seconds }) => sum + seconds, 0)
 
 /** The tests closest to a source file, or all other fast ones. */
 const testsOf = (root: string, file: string, isNear: boolean): ReadonlyArray<string> =>
@@ -69,13 +75,13 @@ class Search {
   private readonly root: string
   private readonly candidates: ReadonlyArray<Candidate>
   private readonly end: number
-  private readonly onProgress: (message: string) => void
+  private readonly options: Options
 
-  constructor(root: string, candidates: ReadonlyArray<Candidate>, end: number, onProgress: (message: string) => void) {
+  constructor(root: string, candidates: ReadonlyArray<Candidate>, options: Options) {
     this.root = root
     this.candidates = candidates
-    this.end = end
-    this.onProgress = onProgress
+    this.end = performance.now() + options.minutes * 60_000
+    this.options = options
   }
 
   get isPastDeadline(): boolean {
@@ -85,55 +91,69 @@ class Search {
   /** Runs the tests that `testsFor` returns for each source file against its remaining removals. */
   async runTests(testsFor: (file: string) => ReadonlyArray<string>): Promise<void> {
     if (this.isPastDeadline) return markUnfinished(this.candidates)
-    const open = new Set(this.candidates.filter(({ isKilled }) => !isKilled).map(({ file }) => file))
-    const tests = new Map([...open].map((file) => [file, new Set(testsFor(file))]))
-    const passing = await this.runBaseline([...new Set([...tests.values()].flatMap((names) => [...names]))])
-    const left = this.candidates.filter(({ isKilled }) => !isKilled).length
-    this.onProgress(`${left} of ${this.candidates.length} mutants remain. Running ${passing.length} test files`)
-    const jobs = passing.flatMap((test) => {
-      const reached = new Set(test.reached)
-      const covered = this.candidates.filter(({ file, number }) =>
-        reached.has(number) && tests.get(file)?.has(test.test)
+    const { onProgress, seconds } = this.options
+    const open = this.candidates.filter((candidate) => isAlive(candidate) && secondsOf(candidate.survived) < seconds)
+    const files = new Map([...new Set(open.map(({ file }) => file))].map((file) => [file, testsFor(file)]))
+    const passing = await this.runBaseline([...new Set([...files.values()].flat())])
+    onProgress(`${open.length} of ${this.candidates.length} mutants remain. Running ${passing.length} tests`)
+    const jobs = open.flatMap((candidate) => {
+      const reaching = passing.filter(({ file, reached }) =>
+        reached.includes(candidate.number) && files.get(candidate.file)?.includes(file)
       )
-      return covered.map((candidate) => ({ candidate, test }))
+      candidate.reachedBy += reaching.length
+      return reaching.length === 0
+        ? []
+        : { candidate, tests: within(seconds - secondsOf(candidate.survived), reaching) }
     })
-    await inParallel(chunksOf(jobs, roundsPerProcess), (chunk) => this.runJobs(chunk))
+    // A removal that few tests reach is both the quickest to run and the most likely to survive.
+    jobs.sort((left, right) => left.candidate.reachedBy - right.candidate.reachedBy)
+    await inParallel(chunksOf(jobs, perProcess), (chunk) => this.runJobs(chunk))
   }
 
-  /** Runs tests unmutated. Returns those that pass, fastest first. */
-  private async runBaseline(tests: ReadonlyArray<string>): Promise<ReadonlyArray<Test>> {
+  /** Runs test files unmutated. Returns the tests that pass, fastest first. */
+  private async runBaseline(files: ReadonlyArray<string>): Promise<ReadonlyArray<Test>> {
     const passing: Array<Test> = []
-    await inParallel(chunksOf(tests, roundsPerProcess), async (chunk) => {
-      const ended = await run(this.root, chunk.map((test) => ({ test: join(this.root, test) })), baselineTimeout)
-      for (const [index, test] of chunk.entries()) {
-        const result = ended[index]
-        if (result !== undefined && result.failed === undefined && result.passed > 0) passing.push({ ...result, test })
+    await inParallel(chunksOf(files, perProcess), async (chunk) => {
+      const ended = await run(this.root, chunk.map((file) => ({ test: join(this.root, file) })), baselineTimeout)
+      for (const [index, file] of chunk.entries()) {
+        const { failure, passed = [] } = ended[index] ?? {}
+        if (failure !== undefined) this.options.onProgress(`Skipping the tests of ${file} that fail without a mutant`)
+        passing.push(...passed.map((test) => ({ ...test, file })))
       }
     })
     return passing.toSorted((left, right) => left.seconds - right.seconds)
   }
 
-  /** Runs each test with its removal enabled. */
+  /** One round for each file of the tests. */
+  private roundsOf(tests: ReadonlyArray<Test>, removed?: number): ReadonlyArray<Round> {
+    return [...new Set(tests.map(({ file }) => file))].map((file) => ({
+      test: join(this.root, file),
+      only: tests.filter((test) => test.file === file).map(({ position }) => position),
+      removed
+    }))
+  }
+
+  /** Runs the tests of each removal with that removal enabled. */
   private async runJobs(jobs: ReadonlyArray<Job>): Promise<void> {
-    const open = jobs.filter(({ candidate }) => !candidate.isKilled && candidate.spent < secondsPerMutant)
-    const last = open.at(-1)
-    if (last === undefined) return
-    if (this.isPastDeadline) return markUnfinished(open.map(({ candidate }) => candidate))
-    const roundOf = (test: Test, removed?: number): Round => ({ test: join(this.root, test.test), removed })
-    const rounds = [...open.map(({ candidate, test }) => roundOf(test, candidate.number)), roundOf(last.test)]
-    const seconds = Math.max(...open.map(({ test }) => test.seconds))
-    const ended = await run(this.root, rounds, Math.ceil(10 + 5 * seconds))
+    if (this.isPastDeadline) return markUnfinished(jobs.map(({ candidate }) => candidate))
+    const all = jobs.flatMap(({ tests }) => tests)
+    const mutated = jobs.flatMap(({ candidate, tests }) => this.roundsOf(tests, candidate.number))
+    const rounds = [...mutated, ...this.roundsOf(all.slice(-1))]
+    const ended = await run(this.root, rounds, Math.ceil(2 + 3 * Math.max(...all.map(({ seconds }) => seconds))))
     // If the final unmutated round fails, a mutant has corrupted the process's state, so bisect.
-    if (ended.at(-1)?.failed !== undefined && open.length > 1) {
-      await this.runJobs(open.slice(0, open.length >> 1))
-      return this.runJobs(open.slice(open.length >> 1))
+    if (ended.at(-1)?.failure !== undefined && jobs.length > 1) {
+      await this.runJobs(jobs.slice(0, jobs.length >> 1))
+      return this.runJobs(jobs.slice(jobs.length >> 1))
     }
-    for (const [index, { candidate, test }] of open.entries()) {
-      const result = ended[index]
-      candidate.isKilled ||= result !== undefined && (result.failed !== undefined || result.passed < test.passed)
-      candidate.isReached = true
-      candidate.spent += test.seconds
+    for (const { candidate, tests } of jobs) {
+      const own = ended.filter((_, index) => rounds[index]?.removed === candidate.number)
+      // A failure in a `beforeAll` hook shows only as tests that did not run.
+      const isComplete = own.flatMap(({ passed }) => passed).length === tests.length
+      candidate.failure = own.find(({ failure }) => failure !== undefined)?.failure ??
+        (isComplete ? undefined : "error")
+      if (isAlive(candidate)) candidate.survived.push(...tests)
     }
+    this.options.onProgress(`${jobs.filter(({ candidate }) => isAlive(candidate)).length} of ${jobs.length} passed`)
   }
 }
 
@@ -148,10 +168,11 @@ const contains = (outer: Candidate, inner: Candidate): boolean =>
   outer !== inner && outer.file === inner.file && outer.isStatement
   && outer.around.start <= inner.around.start && inner.around.end <= outer.around.end
 
-const messageOf = ({ file, first, isReached, what }: Candidate): string =>
-  isReached
-    ? `${file}:${first}: no test fails ${what}`
-    : `${file}:${first}: not covered by fast tests, so none fails ${what}`
+const messageOf = ({ failure, file, first, reachedBy, survived, what }: Candidate): string => {
+  if (failure === "timeout") return `${file}:${first}: a test times out ${what}`
+  if (reachedBy === 0) return `${file}:${first}: not covered by fast tests, so none fails ${what}`
+  return `${file}:${first}: no test fails ${what} (${survived.length} of ${reachedBy} ran)`
+}
 
 /** The results of a search. */
 export interface Outcome {
@@ -160,12 +181,18 @@ export interface Outcome {
   readonly untested: number
   /** One message per surviving mutant. */
   readonly survivors: ReadonlyArray<string>
+  /** One message per mutant under which a test timed out. These are not kills, because a busy machine can cause them. */
+  readonly timeouts: ReadonlyArray<string>
 }
 
 export interface Options {
   readonly isWanted: (removal: Removal) => boolean
   /** No further tests start after this many minutes. */
   readonly minutes: number
+  /** No further tests start against one mutant after this many seconds. */
+  readonly seconds: number
+  /** The test files to run. Default: the closest ones, and then the other fast ones of the area. */
+  readonly tests?: ReadonlyArray<string> | undefined
   /** Receives progress messages. */
   readonly onProgress: (message: string) => void
 }
@@ -174,8 +201,9 @@ export interface Options {
 export const search = async (
   root: string,
   files: ReadonlyArray<string>,
-  { isWanted, minutes, onProgress }: Options
+  options: Options
 ): Promise<Outcome> => {
+  const { isWanted, tests } = options
   const copy = Scratch.make(root)
   copyFileSync(join(copy, "scripts/mutants/repeat.ts"), join(copy, "scripts/mutants/repeat.test.ts"))
   const candidates: Array<Candidate> = []
@@ -185,24 +213,25 @@ export const search = async (
       .map((removal, index) => ({
         ...removal,
         number: candidates.length + index,
-        isKilled: false,
+        failure: undefined,
         isUnfinished: false,
-        isReached: false,
-        spent: 0
+        reachedBy: 0,
+        survived: []
       }))
     candidates.push(...own)
     writeFileSync(join(copy, file), withSwitches(module, own))
   }
-  const searcher = new Search(copy, candidates, performance.now() + minutes * 60_000, onProgress)
-  await searcher.runTests((file) => testsOf(root, file, true))
-  await searcher.runTests((file) => testsOf(root, file, false))
-  const open = candidates.filter(({ isKilled }) => !isKilled)
+  const searcher = new Search(copy, candidates, options)
+  await searcher.runTests((file) => tests ?? testsOf(root, file, true))
+  if (tests === undefined) await searcher.runTests((file) => testsOf(root, file, false))
+  const open = candidates.filter(isAlive)
   const survivors = open.filter(({ isUnfinished }) => !isUnfinished)
   // Omit survivors that are nested in a surviving statement.
   const outermost = survivors.filter((candidate) => !survivors.some((other) => contains(other, candidate)))
   return {
-    killed: candidates.length - open.length,
+    killed: candidates.filter(({ failure }) => failure === "error").length,
     untested: open.length - survivors.length,
-    survivors: outermost.map(messageOf)
+    survivors: outermost.map(messageOf),
+    timeouts: candidates.filter(({ failure }) => failure === "timeout").map(messageOf)
   }
 }

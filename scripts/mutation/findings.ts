@@ -144,8 +144,11 @@ no test covers.
 | \`pnpm mutate [name…]\` | the rules below, which are defined in \`scripts/mutants\` |
 
 The first two commands print one line per survivor. Add a test, delete the code, or explain above it why no test can
-detect its removal: \`// Untested: an empty list changes nothing.\`, or \`// Optimization: …\`. They run
-only fast tests, and mutate only code in the test's own process. See [why the project has its own mutation
+detect its removal: \`// Untested: an empty list changes nothing.\`, or \`// Optimization: …\`. A timeout is listed
+separately, because a busy machine can cause it.
+
+They run the fast tests that reach each mutant, for up to \`--seconds 10\`, and mutate only code in the test's own
+process. \`--tests 'test/work/*.test.ts'\` selects other test files. See [why the project has its own mutation
 tool](./decisions/mutants.md).
 
 ## Named mutants

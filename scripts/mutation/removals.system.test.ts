@@ -127,8 +127,9 @@ it("the search reports a mutant as killed if a test fails", async () => {
   const outcome = await search(join(import.meta.dirname, "../.."), [file], {
     isWanted: ({ what }) => wanted.includes(what),
     minutes: 5,
+    seconds: 10,
     onProgress: () => {}
   })
 
-  assert.deepStrictEqual(outcome, { killed: 1, untested: 0, survivors: [] })
+  assert.deepStrictEqual(outcome, { killed: 1, untested: 0, survivors: [], timeouts: [] })
 })
