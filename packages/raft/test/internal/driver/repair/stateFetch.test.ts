@@ -26,12 +26,12 @@ const serviceOf = (version: number) => {
   return Points
 }
 
-/** `Award` adds as many points as its version. */
-const pointsOf = (version: number) =>
+/** `Award` adds as many points as its version, unless `award` says otherwise. */
+const pointsOf = (version: number, award = () => version) =>
   serviceOf(version).toLayer(
     { total: 0, notes: [], bonusAt: 0 },
     {
-      Award: (state) => [{ ...state, total: state.total + version }, state.total + version],
+      Award: (state) => [{ ...state, total: state.total + award() }, state.total + award()],
       Note: (state, { length }) => [{ ...state, notes: [...state.notes, "é".repeat(length)] }, undefined],
       Promise: (state, { after }, _, now) => [{ ...state, bonusAt: now + after }, undefined],
       Get: (state) => state
@@ -141,6 +141,20 @@ it.effect("requests wait while a large state arrives over a lossy link, under wr
     yield* run(Fiber.join(load))
     assert.strictEqual(yield* run(node.counter.Total()), 40)
     assert.deepStrictEqual(yield* alarms, [])
+  })))
+
+it.effect("a fetched state and its wrong source do not outvote the correct member", () =>
+  seeded(Effect.gen(function*() {
+    const wrong = new Set<string>()
+    const { followers: [absent, correct], leader, start, stop } = yield* MixedCluster.make({
+      node: (disk, options) => nodeOf(pointsOf(1, () => wrong.has(options.id) ? 7 : 1))(disk, options)
+    })
+    wrong.add(leader.id)
+    yield* stop(absent!.id)
+    yield* run(points(leader).Award())
+    assert.strictEqual(yield* totalOf(yield* start(absent!.id, v2)), 7)
+    yield* Effect.replicateEffect(Effect.andThen(run(leader.counter.Add({ amount: 1 })), TestClock.adjust(2000)), 3)
+    assert.strictEqual(yield* totalOf(correct!), 1)
   })))
 
 it.effect("a new member fetches the state if the log has commands of an earlier version", () =>
