@@ -4,7 +4,7 @@ import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import { RunningClock, TestCluster } from "@effect-raft/testing"
 import * as PersistedQueueStoreTest from "@effect-raft/testing/PersistedQueueStoreTest"
 import { assert, describe, it } from "@effect/vitest"
-import { Array, Clock, Duration, Effect, Fiber, Layer, Schema } from "effect"
+import { Array, Clock, Duration, Effect, Fiber, Latch, Layer, Schema } from "effect"
 import { Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { PersistedQueue } from "effect/persistence"
@@ -245,6 +245,16 @@ it.effect("jobs that succeed together share one write", () =>
     assert.isBelow((yield* lastIndex) - before, 40)
     assert.deepStrictEqual(yield* states, Array.replicate(["completed", 1], 200))
   }).pipe(Effect.provide(Layer.provideMerge(SqlQueue.layer(), RaftNode.layerMemory([Sql.service()])))))
+
+it.effect("a transaction that rolls back undoes the completion of its own job, and of no other", () =>
+  Effect.gen(function*() {
+    yield* fill(2)
+    const finish = Latch.makeUnsafe()
+    const work = (yield* jobs).take(() => finish.await)
+    yield* Effect.forkChild(inTransaction(Effect.andThen(work, Effect.fail("no"))))
+    yield* Effect.all([Effect.sleep(100), Effect.forkChild(work), Effect.sleep(100), finish.open, Effect.sleep(1000)])
+    assert.deepStrictEqual(yield* states, [["pending", 1], ["completed", 1]])
+  }).pipe(Effect.provide(Layer.provideMerge(SqlQueue.layer(), member))))
 
 it.effect("rejects a delay that SQLite cannot store", () =>
   Effect.gen(function*() {

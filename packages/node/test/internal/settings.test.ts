@@ -26,6 +26,22 @@ it.effect("prefers variables to options", () =>
     assert.deepStrictEqual([address, directory, node.id, node.cluster], ["127.0.0.1:2", "other", "b", "c"])
   }))
 
+it.effect("lets variables rename the cluster and forbid remote changes", () =>
+  Effect.gen(function*() {
+    const env = { RAFT_CLUSTER: "restored", RAFT_ALLOWS_REMOTE_CHANGES: "false" }
+    const { node } = yield* read(env, { cluster: "shop", allowsRemoteChanges: true })
+    assert.deepStrictEqual([node.cluster, node.allowsRemoteChanges], ["restored", false])
+  }))
+
+it.effect("exits on a fatal error by default", () =>
+  Effect.map(read({}), ({ node }) => assert.isTrue(node.exitOnFatal)))
+
+it.effect("has its listed address, whichever address it listens on", () =>
+  Effect.map(
+    read({ ...exposed, ...secret, RAFT_MEMBERS: "n1=a.invalid:1" }),
+    ({ address }) => assert.strictEqual(address, "a.invalid:1")
+  ))
+
 it.effect.each([secret, { RAFT_ALLOWS_INSECURE: "true" }])(
   "may listen beyond loopback with %j",
   (env) => Effect.map(read({ ...exposed, ...env }), ({ address }) => assert.strictEqual(address, "0.0.0.0:7101"))

@@ -64,6 +64,15 @@ describe("a new cluster", () => {
       assert.deepStrictEqual(yield* (yield* start(["n3"])).levels, [1, 1, 1])
     }))
 
+  it.effect("accepts a member that restarts with `maxLogFormat: 0`", () =>
+    Effect.gen(function*() {
+      let config = {}
+      const nodes = yield* start([], { configOf: () => config })
+      config = { maxLogFormat: 0 }
+      yield* nodes.restart("n3")
+      assert.strictEqual((yield* nodes.get("n3").raft.status).leader, "n1")
+    }))
+
   it.effect("rejects an older node with the remedy, and accepts it once it is upgraded", () => {
     const lines: Array<string> = []
     return Effect.gen(function*() {
@@ -112,6 +121,30 @@ describe("an upgraded cluster", () => {
         assert.deepStrictEqual(yield* nodes.levels, [1, 1, 1])
       }))
   }
+
+  it.effect.each([{}, { featureLevel: 2, maxLogFormat: 2 }])(
+    "keeps its level when a member is added: %j",
+    (config) =>
+      Effect.gen(function*() {
+        const nodes = yield* start(["n3"], { config })
+        if (config.featureLevel === undefined) yield* nodes.restart("n3")
+        yield* nodes.start("n4")
+        yield* yield* TestNodes.result((yield* nodes.awaitLeader).raft.addLearner(TestNodes.member("n4")))
+        assert.deepStrictEqual(yield* nodes.levels, [1, 1, 1, 1])
+      })
+  )
+
+  it.effect("is not finalized by a request that has failed, even when its node leads again", () =>
+    Effect.gen(function*() {
+      const nodes = yield* start([], { config: { featureLevel: 1, requestTimeout: 2000 } })
+      const errorOn = (id: string) => Effect.flatten(TestNodes.result(Effect.flip(nodes.operator.node(id).finalize!)))
+      assert.strictEqual((yield* errorOn("n2"))._tag, "NotLeader")
+      for (const id of ["n2", "n3"]) yield* nodes.network.cut("n1", id)
+      assert.strictEqual((yield* errorOn("n1"))._tag, "Unknown")
+      yield* Effect.all([TestClock.adjust(5000), nodes.network.heal, TestClock.adjust(2000)])
+      yield* yield* TestNodes.result((yield* nodes.awaitLeader).raft.transfer("n1"))
+      assert.deepStrictEqual([yield* nodes.levels, (yield* nodes.awaitLeader).id], [[1, 1, 1], "n1"])
+    }))
 
   it.effect("with the setting, finalizes when its last member is upgraded", () =>
     Effect.gen(function*() {

@@ -17,3 +17,24 @@ it.effect("two suspects that start together take turns, wherever their fibers yi
       assert.strictEqual(running, 1, `with ${operations} operations`)
     }
   }))
+
+it.effect("a turn expires after five minutes, and its late end leaves the next turn intact", () =>
+  Effect.gen(function*() {
+    const isolation = new Isolation(yield* Clock.Clock)
+    const endFirst = isolation.tryStart()!
+    assert.isUndefined(isolation.tryStart())
+    const waiting = yield* Effect.forkChild(isolation.awaitFree)
+    yield* TestClock.adjust("5 minutes")
+    assert.isDefined(waiting.pollUnsafe())
+    assert.isDefined(isolation.tryStart())
+    endFirst()
+    assert.isFalse(isolation.isFree)
+  }))
+
+it.effect("the next suspect starts as soon as a turn ends", () =>
+  Effect.gen(function*() {
+    const suspect = new Isolation(yield* Clock.Clock).during(Effect.sleep(1000))
+    const both = yield* Effect.forkChild(Effect.all([suspect, suspect], { concurrency: 2 }))
+    yield* TestClock.adjust(2000)
+    assert.isDefined(both.pollUnsafe())
+  }))

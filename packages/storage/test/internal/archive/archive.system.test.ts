@@ -4,10 +4,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Logger, Scope, Stream } from "effect"
 import { Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
-import { readdirSync, writeFileSync } from "node:fs"
+import { linkSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { crc32 } from "../../../src/internal/disk/crc32.ts"
+import { Disk } from "../../../src/internal/disk/disk.ts"
 import { FreeBytes } from "../../../src/internal/disk/diskMonitor.ts"
+import { failed } from "../../../src/internal/disk/file.ts"
+import { systemError } from "../../PatchedSystem.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
 import { identity } from "../../workload.ts"
 
@@ -89,6 +92,64 @@ describe.each([
       yield* advance(10)
       assert.strictEqual(reach(10), 9)
       assert.deepStrictEqual(yield* contentsOf(directory), ["state 1, 1@1, 2@1", "state 9, state 10, 10@1"])
+    }))
+
+  it.live("returns exactly the requested entries from files of several records", () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const { advance, storage } = yield* start(directory)
+      const indexes = [1, 2, 3, 4, 5, 6, 7]
+      for (const at of indexes.slice(0, 5)) {
+        yield* storage.write([{ ...nothing, entries: Entries.commands(at, 1, [Buffer.alloc(100_000, `${at}`)]) }])
+      }
+      yield* advance(6, 7)
+      const { entries } = yield* RetainedLog.open(directory)
+      for (const [from, to] of [[1, 7], [1, 1], [2, 3], [4, 5], [7, 7]] as const) {
+        const commands = (yield* Stream.runCollect(entries(from, to))).flatMap((batch) => Entries.commandsIn(batch))
+        assert.deepStrictEqual(
+          commands.map(({ payload }) => Number(String.fromCharCode(payload[0]!))),
+          indexes.slice(from - 1, to)
+        )
+      }
+    }))
+
+  it.live("returns an entry once if the live log still has it", () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const { storage, take } = yield* start(directory)
+      yield* Effect.andThen(storage.write([entry(1), entry(2)]), take(2))
+      yield* storage.write([{ ...compaction(2), boundary: compaction(1).boundary }])
+      assert.deepStrictEqual(yield* contentsOf(directory), ["state 2, 1@1, 2@1"])
+    }))
+
+  it.live("treats a file with a changed byte as a gap", () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      yield* (yield* start(directory)).advance(1, 2, 3)
+      const path = join(directory, name, readdirSync(join(directory, name)).find((file) => file.startsWith("1-2-"))!)
+      writeFileSync(path, readFileSync(path, "latin1").replace("2@1", "9@1"), "latin1")
+      assert.deepStrictEqual(yield* contentsOf(directory), ["state 1, 1@1", "state 2, state 3, 3@1"])
+    }))
+
+  it.live("does not write through a leftover draft that is a link to another file", () =>
+    Effect.gen(function*() {
+      const [directory, other] = [yield* temporaryDirectory, join(yield* temporaryDirectory, "other")]
+      const { advance } = yield* start(directory)
+      yield* advance(1)
+      writeFileSync(other, "intact")
+      linkSync(other, join(directory, name, "copy.draft"))
+      yield* advance(2)
+      assert.strictEqual(readFileSync(other, "utf8"), "intact")
+    }))
+
+  it.live("copies snapshots on a file system without hard links", () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const real = yield* Disk
+      const link: Disk["link"] = (from, to) =>
+        to.endsWith("copy.draft") ? Effect.fail(failed("link", to, systemError("EPERM"))) : real.link(from, to)
+      yield* (yield* Effect.provideService(start(directory), Disk, { ...real, link })).advance(1, 2, 3)
+      assert.deepStrictEqual(yield* contentsOf(directory), ["state 1, state 2, state 3, 1@1, 2@1, 3@1"])
     }))
 
   it.live("expires by running time across restarts, whatever the wall clock shows", () =>

@@ -81,7 +81,7 @@ const withHistory = Effect.fnUntraced(function*(last = 4) {
     Effect.exit
   )
   const isCopy = (path: string) => path.startsWith(archive)
-  return { volume, append, take, advance, entries, names, bytes, isCopy, check }
+  return { storage, volume, append, take, advance, entries, names, bytes, isCopy, check }
 })
 
 describe.each(["ENOSPC", "EDQUOT", "EIO"])("a copy that fails with %s", (code) => {
@@ -155,7 +155,26 @@ it.live.each([{ isLasting: true, left: [2, 3, 4] }, { isLasting: false, left: [1
     })
 )
 
+it.live("an I/O error in a snapshot or in the log deletes nothing", () =>
+  Effect.gen(function*() {
+    const { append, entries, take, volume } = yield* withHistory()
+    yield* append(5)
+    volume.refuses = () => "EIO"
+    yield* Effect.replicateEffect(Effect.flip(take(5)), 2)
+    yield* Effect.flip(Effect.provide(append(6), Logger.layer([])))
+    assert.deepStrictEqual(entries(), [1, 2, 3, 4])
+  }))
+
 describe("a shortage of free space", () => {
+  it.live("makes room for two copies of a snapshot that starts to arrive", () =>
+    Effect.gen(function*() {
+      const { entries, storage, volume } = yield* withHistory()
+      volume.spare = () => part / 2
+      const chunk = { snapshot: { index: 9, term: 1, membership, size: part, checksum: 0 }, offset: 0, bytes: state }
+      yield* Effect.provide(storage.write([{ ...nothing, chunk }]), Logger.layer([]))
+      assert.deepStrictEqual(entries(), [3, 4])
+    }))
+
   it.live("deletes as much as is missing, each time", () =>
     Effect.gen(function*() {
       const { bytes, check, entries, volume } = yield* withHistory()

@@ -42,6 +42,16 @@ it.each([2, 3, 4, 5, 6])("the first base after a barrier at %s is not thinned", 
   assert.strictEqual(bytesOf(kept), 407)
 })
 
+it("the first base after a gap is not thinned", () => {
+  const files = [1, 3, 4, 9, 20].map((at) => fileOf(at, at, 100)).toSpliced(2, 0, fileOf(3, 20, 1))
+  assert.deepInclude(select(files, { window: 24, room: Infinity, now: 21, current: 21 }), fileOf(3, 3, 100))
+})
+
+it("the previous snapshot does not expire while the current one is archived too", () => {
+  const files = [fileOf(1, 1, 100), fileOf(1, 2, 1), fileOf(2, 2, 100)]
+  assert.deepStrictEqual(select(files, { window: 1, room: Infinity, now: 100, current: 2 }), files)
+})
+
 it("entries that span a base are kept for that base", () => {
   const files = [fileOf(0, 9, 1), fileOf(5, 5, 100)]
   assert.deepStrictEqual(select(files, { window: 1, room: Infinity, now: 100, current: 9 }), files)

@@ -58,16 +58,27 @@ const fetchWith = (options: Options) =>
     Effect.flatten
   )
 
-it.effect.each([{ bytes: Uint8Array.of(3) }, { index: 6 }])("a fetch fails if its last chunk has %o", (last) =>
-  Effect.map(fetchWith({ change: (offset) => offset === 1 ? last : {} }), (text) => assert.include(text, "was replaced or is corrupt")))
+it.effect.each([{ bytes: Uint8Array.of(3) }, { index: 6 }])(
+  "a fetch fails if its last chunk has %o",
+  (last) =>
+    Effect.map(
+      fetchWith({ change: (offset) => offset === 1 ? last : {} }),
+      (text) => assert.include(text, "was replaced or is corrupt")
+    )
+)
 
-it.effect.each([{ index: 4 }, { offset: 1, bytes: state.slice(1) }])("a fetch ignores a late response with %o", (late) => {
-  const changes = [late]
-  return Effect.map(fetchWith({ change: () => changes.pop() ?? {} }), (text) => assert.strictEqual(text, "1,2"))
-})
+it.effect.each([{ index: 4 }, { offset: 1, bytes: state.slice(1) }])(
+  "a fetch ignores a late response with %o",
+  (late) => {
+    const changes = [late]
+    return Effect.map(fetchWith({ change: () => changes.pop() ?? {} }), (text) => assert.strictEqual(text, "1,2"))
+  }
+)
 
-it.effect.each([{ requester: "removed" }, { isClient: true }, { responder: "n3" }])("no state is transferred with %o", (options) =>
-  Effect.map(fetchWith(options), (text) => assert.include(text, "n1 does not respond")))
+it.effect.each([{ requester: "removed" }, { isClient: true }, { responder: "n3" }])(
+  "no state is transferred with %o",
+  (options) => Effect.map(fetchWith(options), (text) => assert.include(text, "n1 does not respond"))
+)
 
 it.effect("a requested `verify` runs again after a failure, but not after a success", () =>
   Effect.gen(function*() {

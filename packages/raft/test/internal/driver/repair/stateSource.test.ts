@@ -8,12 +8,21 @@ const start = Effect.gen(function*() {
   const node = { index: 1, state: "abcde", canOffer: true }
   const serve = yield* StateSource.make({
     canOffer: () => node.canOffer,
-    capture: Effect.sync(() => ({ position: { index: node.index, term: 1 }, bytes: Stream.make(Text.encode(node.state)) })),
+    capture: Effect.sync(() => ({
+      position: { index: node.index, term: 1 },
+      bytes: Stream.make(Text.encode(node.state))
+    })),
     chunkLimit: 2
   })
   const read = (offsets: ReadonlyArray<number>, atLeast = 1) =>
-    Effect.forEach(offsets, (offset) =>
-      Effect.map(serve("n2", { id: 1, atLeast, offset }), (result) => typeof result === "object" ? Text.decode(result.bytes) : result))
+    Effect.forEach(
+      offsets,
+      (offset) =>
+        Effect.map(
+          serve("n2", { id: 1, atLeast, offset }),
+          (result) => typeof result === "object" ? Text.decode(result.bytes) : result
+        )
+    )
   return { node, read }
 })
 
