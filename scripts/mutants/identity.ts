@@ -148,5 +148,12 @@ export const identity: ReadonlyArray<Row> = [
     replace: "true",
     removes: "refuses a volume that another pod created",
     test: "packages/node/test/internal/volumeIdentity.system.test.ts"
+  },
+  {
+    name: "lost-volume-creates-a-second-cluster",
+    file: "node/volumeIdentity.ts",
+    find: "last > 0 || members.length > 0",
+    replace: "false",
+    removes: "creates a cluster only if no peer belongs to one"
   }
 ]

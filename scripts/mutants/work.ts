@@ -35,5 +35,26 @@ export const work: ReadonlyArray<Row> = [
     replace: "true",
     removes: "interrupts a job whose lock has passed to another worker",
     test: "packages/sql/test/SqlQueue.test.ts"
+  },
+  {
+    name: "stale-lock-settles-a-job",
+    file: "sql/jobTable.ts",
+    find: "AND acquired_by = ${lock}`)",
+    replace: "`)",
+    removes: "lets only the current holder of a job release, retry or fail it"
+  },
+  {
+    name: "late-release-unlocks-the-next-run",
+    file: "raft/cronState.ts",
+    find: "{ name, token }",
+    replace: "{ name, token: LockState.find(state.locks, name)?.token ?? token }",
+    removes: "releases a cron claim only with its own token"
+  },
+  {
+    name: "finished-occurrence-runs-again",
+    file: "raft/cronState.ts",
+    find: "at > last",
+    replace: "at >= last",
+    removes: "rejects a late claim of a finished occurrence"
   }
 ]

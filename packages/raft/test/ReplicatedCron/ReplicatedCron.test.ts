@@ -156,6 +156,20 @@ it.effect("a retried occurrence runs once with its own time, and skips no later 
   })
 })
 
+it.effect("occurrences that are retried while another runs are all repeated", () => {
+  let work: Effect.Effect<void, string> = Effect.fail("no")
+  return scenario(() => ({ work: Effect.suspend(() => work), retry: Schedule.recurs(0) }), function*(cluster, runs) {
+    yield* until(2.5)
+    work = Effect.sleep("10 seconds")
+    yield* until(3.05)
+    for (const at of [1, 2]) {
+      yield* cluster.leader.run(Effect.orDie(CronOverview.retry("job", `1970-01-01T00:0${at}:00.000Z`)))
+    }
+    yield* until(3.6)
+    assert.deepStrictEqual(runs.finished, [3, 1, 2])
+  })
+})
+
 it.effect.each([["1 * * * *", "fails the layer"], ["0 * * * *", "logs an error"]])(
   "a second job with the same name and the schedule %s %s",
   ([second, result]) =>

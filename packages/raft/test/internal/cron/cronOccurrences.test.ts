@@ -1,7 +1,7 @@
 /** Tests the selection of occurrences in time zones. */
 import { assert, it, vi } from "@effect/vitest"
 import { Cron } from "effect"
-import { select } from "../../../src/internal/cron/cronOccurrences.ts"
+import { isOutdated, keyOf, select } from "../../../src/internal/cron/cronOccurrences.ts"
 
 const utc = (time: string) => Date.parse(`2026-${time}Z`)
 const nightly = Cron.parseUnsafe("30 2 * * *", "Europe/Berlin")
@@ -24,4 +24,14 @@ it("a schedule without a zone uses UTC instead of the machine's zone", ({ onTest
   vi.stubEnv("TZ", "Asia/Tokyo")
   onTestFinished(() => void vi.unstubAllEnvs())
   assert.strictEqual(select(Cron.parseUnsafe("0 4 * * *"), "all", utc("01-01T00:00"), 0), utc("01-01T04:00"))
+})
+
+it("the same times in another zone are another schedule", () => {
+  assert.notStrictEqual(keyOf(nightly), keyOf(Cron.parseUnsafe("30 2 * * *", "Asia/Tokyo")))
+})
+
+it("an unfinished run is still repeated if it has started recently, or is the latest occurrence", () => {
+  const [at, now] = [utc("01-01T01:30"), utc("01-09T00:00")]
+  assert.isFalse(isOutdated(nightly, "latest", { at, startedAt: now - 1000 }, now))
+  assert.isFalse(isOutdated(Cron.parseUnsafe("30 1 1 * *"), "latest", { at, startedAt: at }, now))
 })

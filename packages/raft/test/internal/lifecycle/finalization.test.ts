@@ -122,17 +122,14 @@ describe("an upgraded cluster", () => {
       }))
   }
 
-  it.effect.each([{}, { featureLevel: 2, maxLogFormat: 2 }])(
-    "keeps its level when a member is added: %j",
-    (config) =>
-      Effect.gen(function*() {
-        const nodes = yield* start(["n3"], { config })
-        if (config.featureLevel === undefined) yield* nodes.restart("n3")
-        yield* nodes.start("n4")
-        yield* yield* TestNodes.result((yield* nodes.awaitLeader).raft.addLearner(TestNodes.member("n4")))
-        assert.deepStrictEqual(yield* nodes.levels, [1, 1, 1, 1])
-      })
-  )
+  it.effect("keeps its level when its membership records a new election timeout", () =>
+    Effect.gen(function*() {
+      let config = {}
+      const nodes = yield* start(["n3"], { configOf: () => config })
+      config = { electionTimeout: 1234 }
+      for (const id of ["n3", "n2", "n1"]) yield* nodes.restart(id)
+      assert.deepStrictEqual(yield* nodes.levels, [1, 1, 1])
+    }))
 
   it.effect("is not finalized by a request that has failed, even when its node leads again", () =>
     Effect.gen(function*() {
