@@ -181,7 +181,9 @@ export interface Outcome {
   readonly untested: number
   /** One message per surviving mutant. */
   readonly survivors: ReadonlyArray<string>
-  /** One message per mutant under which a test timed out. These are not kills, because a busy machine can cause them. */
+  /**
+   * One message per mutant under which a test timed out. These are not kills, because a busy machine can cause them.
+   */
   readonly timeouts: ReadonlyArray<string>
 }
 

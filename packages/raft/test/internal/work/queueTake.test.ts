@@ -1,7 +1,7 @@
 /** How a worker settles the jobs that a store has claimed. */
 import { assert, it } from "@effect/vitest"
-import { Duration, Effect, Exit } from "effect"
-import { takeOne } from "../../../src/internal/work/queueSupervisor.ts"
+import { Duration, Effect, Exit, Scope } from "effect"
+import { type Take, takeOne } from "../../../src/internal/work/queueSupervisor.ts"
 import * as QueueTake from "../../../src/internal/work/queueTake.ts"
 import { elapse } from "../../clusters/TestNodes.ts"
 
@@ -17,12 +17,13 @@ const queueOf = (...jobs: Array<Partial<QueueTake.Claim>>) => {
     renew: Effect.succeed(true),
     settle: (settlement) => Effect.sync(() => settled.push(settlement))
   }
-  const take = QueueTake.make({
+  const take = QueueTake.make<never>({
     claim: (_, restore) => jobs.length > 0 ? Effect.succeed({ ...usual, ...jobs.shift() }) : restore(Effect.never),
     isUndecodable: () => false
   })({ name: "jobs", maxAttempts: 9, retryDelay: (attempts) => Effect.succeed(Duration.seconds(attempts)) })
-  const run = <E>(handler: Effect.Effect<void, E>) =>
-    takeOne((handle) => Effect.scoped(Effect.flatMap(take, (job) => handle(job.element, job))), 0, () => handler)
+  const withJob: Take<unknown, never, never> = (handle) =>
+    Effect.scopedWith((scope) => Effect.flatMap(Scope.provide(take, scope), (job) => handle(job.element, job)))
+  const run = <E>(handler: Effect.Effect<void, E>) => takeOne(withJob, 0, () => handler)
   return { run, settled }
 }
 
