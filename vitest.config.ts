@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os"
 import { sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { defineConfig } from "vitest/config"
-import { embeddedWorkers } from "./scripts/packaging/bundlePackage.ts"
+import { embeddedWorkers, workerLocators } from "./scripts/packaging/bundlePackage.ts"
 import { sampledSearches, type Tier, tierOf, tiers } from "./scripts/runners/tiers.ts"
 
 /** Only a run of the whole unit tier samples the searches. A run by name would otherwise find them twice. */
@@ -24,7 +24,12 @@ const filesOf = (tier: Tier): Array<string> => [
 
 export default defineConfig({
   // Nodes in a test's own process start their workers as installed packages do, which takes a third of the time.
-  plugins: [embeddedWorkers],
+  plugins: [{
+    ...embeddedWorkers,
+    // A cached module would keep its worker after the worker's sources have changed.
+    configureVitest: ({ defineCacheKeyGenerator }) =>
+      defineCacheKeyGenerator(({ id }) => workerLocators.test(id) ? false : undefined)
+  }],
   test: {
     projects: tiers.map((name) => ({ extends: true, test: { name, include: filesOf(name) } })),
     setupFiles: ["test/fixtures/seedMathRandom.ts"],

@@ -23,11 +23,14 @@ const workerIn = async (folder: string, format: Rolldown.ModuleFormat): Promise<
   return built.output[0].code
 }
 
-/** Replaces the modules that locate a worker's files with modules that contain its code. */
+/** The modules that locate a worker's files. */
+export const workerLocators = /\/(?:workers\/workerSources|sqlite\/workerScript)\.ts$/
+
+/** Replaces each of `workerLocators` with a module that contains the worker's code. */
 export const embeddedWorkers: Plugin = {
   name: "embedded-workers",
   load: {
-    filter: { id: /\/(?:workers\/workerSources|sqlite\/workerScript)\.ts$/ },
+    filter: { id: workerLocators },
     handler: async (id) => {
       const map = { mappings: "" } as const
       if (basename(id) === "workerSources.ts") {
