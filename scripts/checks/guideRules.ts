@@ -1,55 +1,58 @@
-/** Keeps the guide short. Facts beyond a page's budget go to JSDoc, `limits.md`, the changelog or a decision record. */
+/**
+ * Keeps the guide's task pages short. When a page reaches its budget, move details to a reference page, which has none.
+ * Never compress sentences to make room.
+ */
 import type { Sources, Violation } from "./sources.ts"
 
 /** The maximum words of each task page, as `wc -w` counts them: code and table borders included. */
-const taskPages: Readonly<Record<string, number>> = {
-  README: 300,
-  "when-to-use": 550,
-  services: 1350,
-  "running-nodes": 750,
-  "virtual-time": 650,
-  "data-modeling": 1200,
-  reads: 375,
-  watching: 550,
-  "background-work": 900,
-  outbox: 650,
-  locks: 650,
+export const taskPages: Readonly<Record<string, number>> = {
+  README: 350,
+  "when-to-use": 700,
+  services: 1600,
+  "running-nodes": 900,
+  "virtual-time": 750,
+  "data-modeling": 1300,
+  reads: 450,
+  watching: 650,
+  "background-work": 950,
+  outbox: 750,
+  locks: 800,
   cron: 500,
-  clients: 875,
-  "http-api": 650,
-  stores: 1100,
-  sql: 1275,
-  "sql-jobs": 925,
-  orms: 775,
-  testing: 1200,
-  bundlers: 900,
-  "upgrading-services": 2000,
-  deploy: 700,
-  operating: 950,
-  security: 625,
-  membership: 820,
-  backups: 800,
-  monitoring: 625,
-  upgrades: 550,
-  "sql-operations": 1400,
-  troubleshooting: 1425,
-  "disaster-recovery": 1375,
-  "custom-state-machine": 625,
-  parts: 1075,
-  "custom-driver": 675,
-  "raft-by-this-code": 1125,
-  "record-and-replay": 225
+  clients: 1050,
+  "http-api": 750,
+  stores: 1350,
+  sql: 1550,
+  "sql-jobs": 900,
+  orms: 900,
+  testing: 1400,
+  bundlers: 650,
+  "upgrading-services": 2350,
+  deploy: 850,
+  operating: 1150,
+  security: 750,
+  membership: 1000,
+  backups: 950,
+  monitoring: 750,
+  upgrades: 650,
+  "sql-operations": 1700,
+  troubleshooting: 1700,
+  "disaster-recovery": 1650,
+  "custom-state-machine": 750,
+  parts: 1300,
+  "custom-driver": 800,
+  "raft-by-this-code": 1350,
+  "record-and-replay": 300
 }
 
-const referencePages: Readonly<Record<string, number>> = {
-  configuration: 4400,
-  cli: 700,
-  metrics: 875,
-  errors: 1425,
-  limits: 6200,
-  faq: 975,
-  glossary: 875
-}
+const referencePages: ReadonlySet<string> = new Set([
+  "configuration",
+  "cli",
+  "metrics",
+  "errors",
+  "limits",
+  "faq",
+  "glossary"
+])
 
 /** The page whose versions are those of the reader's application, which have no numbers. */
 const aboutApplications = "upgrading-services"
@@ -60,13 +63,13 @@ const unnumberedVersion = /\b(?:older|earlier|previous|newer)\s+(?:effect-raft\s
 const wordsOf = (text: string): number => text.match(/\S+/g)?.length ?? 0
 
 const checkPage = (file: string, name: string, text: string): ReadonlyArray<Violation> => {
-  const budget = taskPages[name] ?? referencePages[name]
+  if (referencePages.has(name)) return []
+  const budget = taskPages[name]
   if (budget === undefined) {
-    return [{ file, line: 1, message: "the page needs a word budget in scripts/checks/guideRules.ts" }]
+    return [{ file, line: 1, message: "list the page as a task or reference page in scripts/checks/guideRules.ts" }]
   }
   const words = wordsOf(text)
   const found = words > budget ? [{ file, line: 1, message: `the page has ${words} words (maximum ${budget})` }] : []
-  if (name in referencePages) return found
   const prose = text.replaceAll(/^ *```.*?^ *```$/gms, (code) => code.replaceAll(/[^\n]/g, ""))
   const find = (pattern: RegExp, message: string) =>
     [...prose.matchAll(pattern)].map(({ index }) => ({ file, line: prose.slice(0, index).split("\n").length, message }))

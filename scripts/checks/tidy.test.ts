@@ -1,6 +1,7 @@
 /** Tests the project-specific lint checks. */
 import { assert, describe, it } from "@effect/vitest"
 import { tidy } from "../tidy.ts"
+import { taskPages } from "./guideRules.ts"
 
 const violations = (files: Readonly<Record<string, string>>): ReadonlyArray<string> =>
   tidy(new Map(Object.entries(files))).map(({ file, line, message }) => `${file}:${line}: ${message}`)
@@ -48,16 +49,18 @@ describe("tidy", () => {
     )
   })
 
-  it("rejects a guide page that exceeds its word budget or has none", () => {
+  it("rejects a task page that exceeds its word budget, and a page that is not listed", () => {
+    const { reads = 0, watching = 0 } = taskPages
     assert.deepStrictEqual(
       violations({
-        "docs/guide/reads.md": "word\n".repeat(376),
-        "docs/guide/watching.md": "word ".repeat(550),
+        "docs/guide/reads.md": "word\n".repeat(reads + 1),
+        "docs/guide/watching.md": "word ".repeat(watching),
+        "docs/guide/limits.md": "word ".repeat(10_000),
         "docs/guide/new.md": ""
       }),
       [
-        "docs/guide/reads.md:1: the page has 376 words (maximum 375)",
-        "docs/guide/new.md:1: the page needs a word budget in scripts/checks/guideRules.ts"
+        `docs/guide/reads.md:1: the page has ${reads + 1} words (maximum ${reads})`,
+        "docs/guide/new.md:1: list the page as a task or reference page in scripts/checks/guideRules.ts"
       ]
     )
   })
