@@ -32,7 +32,7 @@ const markdownOf = (file: string): string => {
 
 rmSync(join(root, "docs/source"), { recursive: true, force: true })
 // Iterating over a set also visits the elements that are added meanwhile.
-const files = new Set(["/CHANGELOG.md", ...find("/docs", ["*.md", "{guide,internals}/**/*.md"])])
+const files = new Set(["/CHANGELOG.md", ...find("/docs", ["*.md", "{guide,internals,upgrades}/**/*.md"])])
 for (const file of files) {
   const markdown = markdownOf(file)
   for (const [, href = ""] of markdown.replaceAll(/^(```|~~~~).*?^\1$/gms, "").matchAll(/\]\(([^)\s]+)\)/g)) {
