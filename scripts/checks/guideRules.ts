@@ -51,7 +51,19 @@ const referencePages: ReadonlySet<string> = new Set([
   "errors",
   "limits",
   "faq",
-  "glossary"
+  "glossary",
+  "typed-state",
+  "snapshots",
+  "failover",
+  "work-retries",
+  "sql-console",
+  "sql-execution",
+  "sql-foreign-keys",
+  "orm-rules",
+  "sql-files",
+  "sql-divergence",
+  "sql-transfer",
+  "sql-statistics"
 ])
 
 /** The page whose versions are those of the reader's application, which have no numbers. */

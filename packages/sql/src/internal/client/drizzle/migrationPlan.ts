@@ -1,6 +1,6 @@
 /**
  * Compares a journal with stable Drizzle's table of applied migrations, which stores no names. See
- * `docs/internals/decisions/orms.md`.
+ * `docs/guide/orm-rules.md`.
  */
 import type { MigrationFile } from "./migrationFiles.ts"
 import { tablesOf } from "./migrationScript.ts"

@@ -1,6 +1,6 @@
 /**
  * Keeps the retry of an ORM's transaction from repeating a write that its callback made outside the transaction, as on
- * `db` instead of `tx`. See `docs/internals/decisions/orms.md`. Promises carry no services, so the attempt travels in
+ * `db` instead of `tx`. See `docs/guide/orm-rules.md`. Promises carry no services, so the attempt travels in
  * an `AsyncLocalStorage`, which Effect preserves for each fiber.
  */
 import * as Deferred from "effect/Deferred"
