@@ -2,7 +2,7 @@
  * The `effect-raft unsafe-recover` subcommand: offline disaster recovery after permanent quorum loss.
  *
  * @stability experimental
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Survival from "@effect-raft/storage/Survival"
 import { LastResort } from "effect-raft/engine"
@@ -95,7 +95,7 @@ export const unsafeRecover = named("unsafe-recover")
 /**
  * @deprecated Use `unsafeRecover`.
  * @category commands
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const command = named("last-resort")
 

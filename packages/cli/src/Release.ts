@@ -2,7 +2,7 @@
  * The `effect-raft release` subcommand: checks out an older version of the application for compatibility tests.
  *
  * @stability experimental
- * @since 0.1.0
+ * @since 0.4.0
  */
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -16,7 +16,7 @@ import * as Output from "./internal/terminal/output.ts"
  * The `release` subcommand.
  *
  * @category commands
- * @since 0.1.0
+ * @since 0.4.0
  */
 export const command = Command.make(
   "release",

@@ -14,7 +14,7 @@
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Config from "effect/Config"
 import * as ConfigProvider from "effect/ConfigProvider"
@@ -26,7 +26,7 @@ import * as SettingText from "./internal/primitives/settingText.ts"
  * The type of a setting: a parser from its string value to an `A`, with a description for error messages.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface Kind<out A> {
   /** Describes the valid values, completing the phrase "must be …" in an error message. */
@@ -43,7 +43,7 @@ export interface Kind<out A> {
  * A string setting.
  *
  * @category kinds
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const text: Kind<string> = { expected: "a string", parse: (text) => text }
 
@@ -51,7 +51,7 @@ export const text: Kind<string> = { expected: "a string", parse: (text) => text 
  * A secret setting. The string is used exactly as given, and wrapped in `Redacted` so that it is not printed.
  *
  * @category kinds
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const secret: Kind<Redacted.Redacted<string>> = { expected: "a string", parse: Redacted.make, isSecret: true }
 
@@ -62,7 +62,7 @@ const no = ["false", "no", "off", "0", "n"]
  * A boolean setting. Accepts `true`, `yes`, `on`, `1` or `y`, and `false`, `no`, `off`, `0` or `n`, ignoring case.
  *
  * @category kinds
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const boolean: Kind<boolean> = {
   expected: "true or false",
@@ -80,7 +80,7 @@ const quantity = (text: string, units: Readonly<Record<string, number>>): number
  * An integer setting. Accepts any safe integer, including exponent notation such as `1e6`.
  *
  * @category kinds
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const number: Kind<number> = {
   expected: "a whole number",
@@ -94,7 +94,7 @@ export const number: Kind<number> = {
  * A port setting, from 0 to 65535. Port 0 lets the operating system choose.
  *
  * @category kinds
- * @since 0.1.0
+ * @since 0.4.0
  */
 export const port: Kind<number> = {
   expected: "a port, from 0 to 65535",
@@ -108,7 +108,7 @@ const [kib, mib, gib] = [1024, 1024 * 1024, 1024 * 1024 * 1024]
  * (powers of 1000), or `KiB`, `MiB` or `GiB` (powers of 1024).
  *
  * @category kinds
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const bytes: Kind<number> = {
   expected: "a number of bytes, such as 65536 or 64 KiB",
@@ -130,7 +130,7 @@ const units = {
  * rejects `5`, because 5 s is closer to 5000 ms (by ratio) than 5 ms is. It accepts `5 ms`.
  *
  * @category kinds
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const time = (typical: number): Kind<number> => ({
   expected: "a duration with a unit, such as 500 ms or 5 s",
@@ -256,7 +256,7 @@ const checkName = Effect.fnUntraced(function*(
  * it reads an env file.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.4.0
  */
 export const clean = (text: string): string => text.trim().replace(/^(["'])(.*)\1$/s, "$2").trim()
 
@@ -271,7 +271,7 @@ const valuesOf = (name: string) => Config.all({ exact: valueOf(name), upper: val
  * Returns the spelling that `setting` reads: the upper-case form if only that form is set, and otherwise `name`.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const spellingOf = (name: string): Config.Config<string> =>
   Config.map(valuesOf(name), ({ exact, upper }) => upper !== undefined && exact === undefined ? upperCase(name) : name)
@@ -294,7 +294,7 @@ export const displayName = (name: string): Config.Config<string> =>
  * includes the name, what was expected, and the value unless it may be a secret.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const setting = <A>(name: string, { expected, isSecret, parse, why }: Kind<A>): Config.Config<A> => {
   const read = (shown: string, given: string) => {
@@ -331,7 +331,7 @@ export const setting = <A>(name: string, { expected, isSecret, parse, why }: Kin
  * inject such variables.
  *
  * @category guards
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const check = Effect.fnUntraced(function*(
   prefix: ReadonlyArray<string>,

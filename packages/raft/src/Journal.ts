@@ -5,7 +5,7 @@
  * replays it in code. A journal contains no commands, replies or snapshots, but does contain the members' IDs,
  * addresses and `metadata`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Context from "effect/Context"
 import * as Layer from "effect/Layer"
@@ -19,7 +19,7 @@ import type * as EngineJournal from "./engine/Journal.ts"
  * that a replay can resume after the gap.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export type Write = EngineJournal.Write
 
@@ -27,7 +27,7 @@ export type Write = EngineJournal.Write
  * The context reference that holds a node's journal sink. Default: undefined, which disables the journal.
  *
  * @category services
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const Journal = Context.Reference<Write | undefined>("effect-raft/Journal", { defaultValue: () => undefined })
 
@@ -35,6 +35,6 @@ export const Journal = Context.Reference<Write | undefined>("effect-raft/Journal
  * A layer that enables the journal for the nodes it is provided to. Use a separate sink for each node.
  *
  * @category layers
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const layer = (write: Write): Layer.Layer<never> => Layer.succeed(Journal, write)

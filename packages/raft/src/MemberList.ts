@@ -1,7 +1,7 @@
 /**
  * Parses and formats member lists such as `n1=10.0.0.1:7101,n2=10.0.0.2:7101`, the format of `RAFT_MEMBERS`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Result from "effect/Result"
 
@@ -9,7 +9,7 @@ import * as Result from "effect/Result"
  * One entry of a member list: a node ID and its address.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface Named {
   /** The node ID, such as `n1`. */
@@ -62,7 +62,7 @@ const parseEntry = (entry: string): Named | undefined => {
  * ```
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const parse = (text: string): Result.Result<ReadonlyArray<Named>, string> => {
   const ids = new Set<string>()
@@ -91,7 +91,7 @@ export const parse = (text: string): Result.Result<ReadonlyArray<Named>, string>
  * Formats members as a comma-separated list of `id=address` entries. This is the inverse of `parse`.
  *
  * @category conversions
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const format = (members: ReadonlyArray<Named>): string =>
   members.map(({ address, id }) => `${id}=${address}`).join()

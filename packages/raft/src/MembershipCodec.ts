@@ -72,7 +72,7 @@ const { electionTimeout, format, origin } = WithFormat.fields
  * The schema of a membership as one flat object, for exchanging it between processes.
  *
  * @category schemas
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const Membership: Schema.Codec<Described> = Schema.Struct({
   ...Plain.fields,

@@ -4,7 +4,7 @@
  * A part uses the node's log, port, snapshots, backups and divergence check. It has its own state and its own apply
  * queue, so a slow command delays only that part.
  *
- * @since 0.1.0
+ * @since 0.5.0
  */
 import * as Context from "effect/Context"
 import type { Definition } from "./internal/parts/contract.ts"
@@ -22,7 +22,7 @@ export type { Remote, RequestOptions, Response, Served } from "./internal/remote
  * The layer constructor of a part. Pass it to `Replicated.node`, or call it to run the part alone.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface PartLayer<Self, Client = unknown> extends NodeLayer<Self> {
   /** The definition that was passed to `make`, for tests. */
@@ -39,7 +39,7 @@ export interface PartLayer<Self, Client = unknown> extends NodeLayer<Self> {
  * ```
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const make = <Self, Client>(definition: Definition<Self, Client>): PartLayer<Self, Client> =>
   Object.assign(PartNode.layerOf<Self>(definition), { definition })
@@ -55,7 +55,7 @@ export const make = <Self, Client>(definition: Definition<Self, Client>): PartLa
  * ```
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const remote = <Self>(id: string): Context.Service<Self, Remote> =>
   RemoteClient.parts.attach(

@@ -137,7 +137,7 @@ export const damaged = (intact: Recovered, { term }: { readonly term: number }):
  * after the snapshot.
  *
  * @category combinators
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const beginAfterSnapshot = (recovered: Recovered): Recovered => {
   const { log, snapshot } = recovered

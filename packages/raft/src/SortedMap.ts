@@ -11,7 +11,7 @@
  * SortedMap.first(tasks) // Option.some([[100, "a"], "print"])
  * ```
  *
- * @since 0.1.0
+ * @since 0.3.0
  */
 import { dual } from "effect/Function"
 import * as Option from "effect/Option"
@@ -25,7 +25,7 @@ import * as Sorted from "./internal/sortedMap/sortedMap.ts"
  * with `<`. Arrays are compared lexicographically, so `[time, name]` sorts by time and then by name.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.3.0
  */
 export type Key = KeyOrder.Key
 
@@ -34,7 +34,7 @@ export type {
    * An immutable map sorted by key. Two maps are equal if their entries are equal.
    *
    * @category models
-   * @since 0.1.0
+   * @since 0.3.0
    */
   SortedMap
 } from "./internal/sortedMap/sortedMap.ts"
@@ -44,7 +44,7 @@ export type {
  * before every `[time, name]`. `isBackwards` only reverses the iteration order, so `from` is still the lower bound.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.3.0
  */
 export type Range = Sorted.Range
 
@@ -52,7 +52,7 @@ export type Range = Sorted.Range
  * Checks whether a value is a `SortedMap`.
  *
  * @category guards
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const isSortedMap = (value: unknown): value is SortedMap<Key, unknown> => value instanceof Sorted.SortedMap
 
@@ -61,7 +61,7 @@ export const isSortedMap = (value: unknown): value is SortedMap<Key, unknown> =>
  * JSON encoding is an array of key-value pairs.
  *
  * @category schemas
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const schema = Sorted.schema
 
@@ -69,7 +69,7 @@ export const schema = Sorted.schema
  * Creates an empty map.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const empty: <K extends Key = never, V = never>() => SortedMap<K, V> = Sorted.empty
 
@@ -77,7 +77,7 @@ export const empty: <K extends Key = never, V = never>() => SortedMap<K, V> = So
  * Creates a map from an iterable of key-value pairs. If a key repeats, its last value wins.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const fromIterable: <K extends Key, V>(entries: Iterable<readonly [K, V]>) => SortedMap<K, V> =
   Sorted.fromIterable
@@ -86,7 +86,7 @@ export const fromIterable: <K extends Key, V>(entries: Iterable<readonly [K, V]>
  * Creates a map from the given key-value pairs.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const make = <K extends Key, V>(...entries: ReadonlyArray<readonly [K, V]>): SortedMap<K, V> =>
   fromIterable(entries)
@@ -95,7 +95,7 @@ export const make = <K extends Key, V>(...entries: ReadonlyArray<readonly [K, V]
  * Returns the number of entries.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const size = <K extends Key, V>(self: SortedMap<K, V>): number => self.size
 
@@ -103,7 +103,7 @@ export const size = <K extends Key, V>(self: SortedMap<K, V>): number => self.si
  * Checks whether the map has no entries.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const isEmpty = <K extends Key, V>(self: SortedMap<K, V>): boolean => self.size === 0
 
@@ -111,7 +111,7 @@ export const isEmpty = <K extends Key, V>(self: SortedMap<K, V>): boolean => sel
  * Returns the value for a key, or `Option.none()` if the key is absent.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const get: {
   <K extends Key>(key: K): <V>(self: SortedMap<K, V>) => Option.Option<V>
@@ -126,7 +126,7 @@ export const get: {
  * Checks whether the map contains a key.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const has: {
   <K extends Key>(key: K): <V>(self: SortedMap<K, V>) => boolean
@@ -137,7 +137,7 @@ export const has: {
  * Returns the entry with the smallest key, or `Option.none()` if the map is empty.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const first = <K extends Key, V>(self: SortedMap<K, V>): Option.Option<[K, V]> => next(range(self))
 
@@ -145,7 +145,7 @@ export const first = <K extends Key, V>(self: SortedMap<K, V>): Option.Option<[K
  * Returns the entry with the largest key, or `Option.none()` if the map is empty.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const last = <K extends Key, V>(self: SortedMap<K, V>): Option.Option<[K, V]> =>
   next(range(self, { isBackwards: true }))
@@ -165,7 +165,7 @@ const next = <A>(entries: IterableIterator<A>): Option.Option<A> => {
  * ```
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const range = <K extends Key, V>(self: SortedMap<K, V>, range: Range = {}): IterableIterator<[K, V]> =>
   Sorted.within(self, range)
@@ -174,7 +174,7 @@ export const range = <K extends Key, V>(self: SortedMap<K, V>, range: Range = {}
  * Returns the rank of `key`: the number of keys that sort before it.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const countBefore: {
   (key: Key): <K extends Key, V>(self: SortedMap<K, V>) => number
@@ -185,7 +185,7 @@ export const countBefore: {
  * Returns a map with the entry added, replacing any entry with the same key.
  *
  * @category transforming
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const set: {
   <K extends Key, V>(key: K, value: V): (self: SortedMap<K, V>) => SortedMap<K, V>
@@ -200,7 +200,7 @@ export const set: {
  * Returns a map without the key, or the same map if the key is absent.
  *
  * @category transforming
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const remove: {
   <K extends Key>(key: K): <V>(self: SortedMap<K, V>) => SortedMap<K, V>

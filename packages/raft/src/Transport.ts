@@ -85,7 +85,7 @@ export interface Envelope {
  * The identity of the cluster that a node's log belongs to, exchanged in the handshake.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface Past {
   /**
@@ -157,7 +157,7 @@ export interface Peer {
  * client requests. Like Raft messages, they may be dropped.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface Notes {
   /** Sends a side-channel message without blocking. Returns `false` if it was definitely not sent. */
@@ -180,7 +180,7 @@ export interface Notes {
  * The address at which a client reaches a node. If `id` is omitted, any node of the cluster may respond there.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface Contact {
   readonly id?: NodeId | undefined

@@ -5,7 +5,7 @@
  *
  * Install `drizzle-orm@1.0.0-rc.6`, and provide `layer` to the driver's `makeWithDefaults`.
  *
- * @since 0.1.0
+ * @since 0.5.0
  */
 import { SqliteClient, TypeId } from "@effect/sql-sqlite-node/SqliteClient"
 import * as Effect from "effect/Effect"
@@ -31,7 +31,7 @@ const extras: Extras = {
  * remote client. The two clients share transactions. `backup` and `loadExtension` fail.
  *
  * @category layers
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const layer: Layer.Layer<SqliteClient, never, SqlClient.SqlClient> = Layer.effect(
   SqliteClient,

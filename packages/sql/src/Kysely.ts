@@ -1,7 +1,7 @@
 /**
  * Runs Kysely on the replicated database. It needs the package `kysely`.
  *
- * @since 0.1.0
+ * @since 0.5.0
  */
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
@@ -18,7 +18,7 @@ import * as OutsideWrites from "./internal/client/transactions/outsideWrites.ts"
  * Options for `make`, including Kysely's `plugins` and `log`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Options extends Omit<KyselyConfig, "dialect"> {
   /**
@@ -40,7 +40,7 @@ const dialectFor = Effect.fnUntraced(function*(purpose: Client.Purpose) {
  * scope rolls back open transactions.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const dialect: Effect.Effect<Dialect, never, SqlClient.SqlClient | Scope> = dialectFor("interactive")
 
@@ -84,7 +84,7 @@ const withRetries = <DB>(
  * this call. To cancel a query, pass a `signal` with `inflightQueryAbortStrategy: "cancel query"`.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const make = <DB>(options: Options = {}): Effect.Effect<Kysely<DB>, never, SqlClient.SqlClient | Scope> =>
   Effect.gen(function*() {

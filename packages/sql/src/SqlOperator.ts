@@ -5,7 +5,7 @@
  * The members' `allows` option does not apply. A node with `allowsRemoteChanges: false` rejects every request.
  *
  * @stability experimental
- * @since 0.1.0
+ * @since 0.5.0
  */
 import type * as Operator from "effect-raft/Operator"
 import type { ReadOptions } from "effect-raft/Raft"
@@ -36,7 +36,7 @@ export type { Cancellation, Failure, Session }
  * `Sql.StatementTimeout`, which also applies to a session. Members do not cap it for operators.
  *
  * @category references
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const StatementTimeout: typeof Timeout = Timeout
 
@@ -44,7 +44,7 @@ export const StatementTimeout: typeof Timeout = Timeout
  * Options for `session`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface SessionOptions {
   /** The members to use, in order of preference. */
@@ -65,7 +65,7 @@ export interface SessionOptions {
  * of `Sql.layerClient`. Run one call at a time.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const session = Effect.fnUntraced(function*(
   operator: Operator.Connected,
@@ -84,7 +84,7 @@ export const session = Effect.fnUntraced(function*(
  * Splits a script into its statements and dot commands, such as `.tables`. A trigger is one statement.
  *
  * @category parsing
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const split: (script: string) => ReadonlyArray<ConsoleScript.Item> = ConsoleScript.split
 
@@ -102,7 +102,7 @@ export const adaptDump: (items: ReadonlyArray<ConsoleScript.Item>) => ReadonlyAr
  * Returns whether the lines that a shell has read end with a complete statement or a dot command.
  *
  * @category parsing
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const isComplete: (input: string) => boolean = ConsoleScript.isComplete
 
@@ -111,7 +111,7 @@ export const isComplete: (input: string) => boolean = ConsoleScript.isComplete
  * statement.
  *
  * @category parsing
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const isHarmless = (statement: string): boolean => ["read", "savepoint"].includes(kindOf(statement))
 
@@ -119,7 +119,7 @@ export const isHarmless = (statement: string): boolean => ["read", "savepoint"].
  * The running statements of a member, oldest first: up to 1,000 of `total`, each with up to 1,000 characters of SQL.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export type Running = typeof Operations.list.result.Type
 
@@ -128,7 +128,7 @@ export type Running = typeof Operations.list.result.Type
  * parameter values.
  *
  * @category statements
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const running = (operator: Operator.Connected, node: string): Effect.Effect<Running, Failure> =>
   call(operator, node, Operations.list, null)
@@ -138,7 +138,7 @@ export const running = (operator: Operator.Connected, node: string): Effect.Effe
  * cannot be cancelled, and the result is then `proposed`.
  *
  * @category statements
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const cancel = (operator: Operator.Connected, node: string, id: string): Effect.Effect<Cancellation, Failure> =>
   call(operator, node, Operations.cancel, id)
@@ -148,7 +148,7 @@ export const cancel = (operator: Operator.Connected, node: string, id: string): 
  * between the ranges. Returns the log index of the first range, for `hashAt`. The call lasts for the whole scan.
  *
  * @category comparison
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const hashRows = Effect.fnUntraced(function*(
   operator: Operator.Connected,
@@ -163,7 +163,7 @@ export const hashRows = Effect.fnUntraced(function*(
  * snapshot, or it has restarted since. The call waits for as long as the member is behind, so give it a timeout.
  *
  * @category comparison
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const hashAt = (
   operator: Operator.Connected,

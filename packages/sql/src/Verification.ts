@@ -3,7 +3,7 @@
  * child process, and change nothing. They find invalid pages, and mismatches between an index and its table. They
  * cannot find a changed value in an unindexed column.
  *
- * @since 0.1.0
+ * @since 0.5.0
  */
 import * as LogReplay from "effect-raft/shared/LogReplay"
 import * as Effect from "effect/Effect"
@@ -23,7 +23,7 @@ import * as Workspace from "./internal/tools/transfer/workspace.ts"
  * The result of checking a database.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Report {
   /** The size of the file and its WAL, in bytes. */
@@ -71,7 +71,7 @@ const examine = (path: string, check: Check): Effect.Effect<Report, SqlFileError
  * Checks a member's database file. The node may be running. Fails if the file cannot be read.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const checkFile = (path: string): Effect.Effect<Report, SqlFileError> => examine(path, "integrity_check")
 
@@ -94,7 +94,7 @@ export interface Options {
  * database. It needs free space for a temporary copy in `directory`.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const checkSnapshot = <E>(
   snapshot: Stream.Stream<Uint8Array, E>,

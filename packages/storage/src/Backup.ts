@@ -86,7 +86,7 @@ export interface Options {
  * A snapshot streamed from a remote node.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.3.0
  */
 export interface RemoteSnapshot<E> {
   readonly cluster: string
@@ -118,7 +118,7 @@ export interface Made {
  * A backup as a byte stream, for example to write to a pipe.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface Reading<E = StorageError> extends Made {
   /**
@@ -133,7 +133,7 @@ export interface Reading<E = StorageError> extends Made {
  * if the snapshot is corrupt. Corruption in the log after the snapshot is ignored.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const read = Effect.fnUntraced(
   function*({ allowsDiverged = false, atLeast = 0, directory }: Omit<Options, "file">) {
@@ -186,7 +186,7 @@ const withHeader = Effect.fnUntraced(function*<E>(
  * header.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const receive = Effect.fnUntraced(function*<E>(
   { bytes, cluster, node, snapshot, isStateChecked = CheckedState.isChecked(snapshot) }: RemoteSnapshot<E>
@@ -216,7 +216,7 @@ export const receive = Effect.fnUntraced(function*<E>(
  * Writes a backup to a new file. The file appears only when it is complete, durable and verified.
  *
  * @category combinators
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const save = Effect.fnUntraced(function*<E>({ bytes, description, entriesBehind }: Reading<E>, file: string) {
   const path = resolve(file)
@@ -310,7 +310,7 @@ const write = Effect.fnUntraced(function*<E>(path: string, bytes: Stream.Stream<
  * whose process is killed leaves its temporary file behind.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const targetOfTemporary: (name: string) => string | undefined = TemporaryFile.targetOf
 
@@ -341,7 +341,7 @@ const openHeader = Effect.fnUntraced(function*(path: string) {
  * Reads the description of a backup without verifying the snapshot data.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const describe = (path: string): Effect.Effect<Description, BackupError | StorageError> =>
   Effect.scoped(Effect.map(openHeader(path), ({ description }) => description))

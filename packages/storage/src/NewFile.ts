@@ -2,7 +2,7 @@
  * Atomic, durable file creation: the file appears only when complete, and never replaces an existing file.
  *
  * @stability experimental
- * @since 0.1.0
+ * @since 0.5.0
  */
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -16,7 +16,7 @@ import { Disk, makeDirectory as makeDurably } from "./internal/disk/disk.ts"
  * A crash can leave the file under both names, so delete a leftover `temporary` instead of writing to it again.
  *
  * @category combinators
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const publish: (temporary: string, target: string) => Effect.Effect<boolean, StorageError> = Effect.fnUntraced(
   function*(temporary: string, target: string) {

@@ -212,7 +212,7 @@ export const inDirectory = (
  * leftover files.
  *
  * @category combinators
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const inDirectories = Effect.fnUntraced(function*(
   backup: Backup,

@@ -5,7 +5,7 @@
  * The node may be running: the lock is ignored, and the files stay readable after the node has compacted them. The
  * commit index is not stored, so the last entries may be uncommitted.
  *
- * @since 0.1.0
+ * @since 0.5.0
  */
 import type { Log, LogPosition } from "effect-raft/engine"
 import type * as Entries from "effect-raft/Entries"
@@ -27,7 +27,7 @@ type Index = LogPosition.Index
  * A snapshot, whose blocks are verified as they are read.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Snapshot extends RetainedSnapshot {
   readonly bytes: Stream.Stream<Uint8Array, StorageError>
@@ -48,7 +48,7 @@ export interface Snapshot extends RetainedSnapshot {
  * A node's snapshots and log, as of the call to `open`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface RetainedLog {
   readonly owner: Identity
@@ -75,7 +75,7 @@ const batchBytes = 1024 * 1024
  * Opens a node's data directory or its SQLite file. The files stay open until the scope closes.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const open = Effect.fnUntraced(function*(
   directory: string

@@ -90,7 +90,7 @@ export const isolate: Fault = onNetwork(
  * Half of the time the node is the leader.
  *
  * @category faults
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const firewall: Fault = onNetwork(
   "firewall",
@@ -265,7 +265,7 @@ const onDisks = (name: string, inject: (disks: Disks, id: string) => Effect.Effe
  * cluster with a witness. They also do nothing with custom storage.
  *
  * @category faults
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const damagedDisk: Fault = onDisks(
   "damaged-disk",
@@ -276,7 +276,7 @@ export const damagedDisk: Fault = onDisks(
  * Permanently removes a node and its disk. A node with a new ID replaces it, as the guide recommends.
  *
  * @category faults
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const lostDisk: Fault = onDisks("lost-disk", (disks, id) => disks.lose(id))
 
@@ -284,7 +284,7 @@ export const lostDisk: Fault = onDisks("lost-disk", (disks, id) => disks.lose(id
  * Replaces all members, one at a time, with nodes that have new IDs.
  *
  * @category faults
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const turnover: Fault = {
   name: "turnover",
@@ -303,7 +303,7 @@ export const turnover: Fault = {
  * Changes the members' priorities for a random time. Members with priority 0 are unchanged.
  *
  * @category faults
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const priorities: Fault = {
   name: "priorities",
@@ -363,7 +363,7 @@ export const all: ReadonlyArray<Fault> = [
  * The default faults for remote clients.
  *
  * @category faults
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const allOutside: ReadonlyArray<Fault> = [sleep, proxy, flaky]
 

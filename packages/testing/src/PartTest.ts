@@ -14,7 +14,7 @@
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.5.0
  */
 import { describe } from "@effect/vitest"
 import type * as Part from "effect-raft/Part"
@@ -36,7 +36,7 @@ import * as StateMachineTest from "./StateMachineTest.ts"
  * The state machine under test, with at least four sample commands, and queries that together reveal the whole state.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Subject extends Omit<StateMachineTest.Subject, "machine"> {
   /** The file system for the suite's temporary directories, such as `NodeFileSystem.layer`. */
@@ -99,7 +99,7 @@ const skippableCases = (subject: Subject): ReadonlyArray<SkippableCase> => {
  * `suite` would skip logs a warning and succeeds.
  *
  * @category testing
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const cases = (subject: Subject): ReadonlyArray<readonly [title: string, check: Effect.Effect<void>]> =>
   skippableCases(subject).map(warnIfSkipped)
@@ -109,7 +109,7 @@ export const cases = (subject: Subject): ReadonlyArray<readonly [title: string, 
  * that member.
  *
  * @category testing
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const suite = (name: string, subject: Subject): void => {
   describe(`${name} as Part`, () => {

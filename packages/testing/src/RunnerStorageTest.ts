@@ -7,7 +7,7 @@
  * RunnerStorageTest.suite("MyStorage", MyStorage.layer, { lockExpiration: "35 seconds" })
  * ```
  *
- * @since 0.1.0
+ * @since 0.3.0
  */
 import { assert } from "@effect/vitest"
 import { Runner } from "effect/cluster/Runner"
@@ -23,7 +23,7 @@ import { caseWith, storeSuite } from "./internal/suites/storeSuite.ts"
  * Options for `cases` and `suite`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.3.0
  */
 export interface Options<Time extends Duration.Input = number> {
   /** The time after which an inactive runner loses its locks. */
@@ -44,7 +44,7 @@ const storeCase = caseWith(RunnerStorage)
  * Returns the test cases, for test frameworks other than Vitest.
  *
  * @category testing
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const cases = ({ lockExpiration }: Options<Duration.Input>): ReadonlyArray<Case> =>
   casesFor(Duration.toMillis(lockExpiration))
@@ -98,7 +98,7 @@ const casesFor = (lockExpiration: number): ReadonlyArray<Case> => [
  * Declares the tests in Vitest under `name`. Each test gets a new storage.
  *
  * @category testing
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const suite = <E>(
   name: string,

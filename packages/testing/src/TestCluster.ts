@@ -362,7 +362,7 @@ export const run = <Self, Service, State, Action, Result>(
  * Options for `runPromise`, which adds HTTP clients and operators.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.3.0
  */
 export interface PageOptions<Config extends RaftConfig.Input = Partial<RaftConfig.Options>> extends Options<Config> {
   /** The number of HTTP clients (`Replicated.clientHttp`), which connect through proxies. Default: 2. */
@@ -377,7 +377,7 @@ export interface PageOptions<Config extends RaftConfig.Input = Partial<RaftConfi
  * Runs one simulation that includes HTTP clients. During the run, the global `fetch` is routed to the nodes.
  *
  * @category running
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const runPromise = async <Self, Service, State, Action, Result>(
   subject: AnySubject<Self, Service, State, Action, Result>,

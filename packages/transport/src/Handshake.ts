@@ -76,7 +76,7 @@ const maxAttributeBytes = 4096
  * A wildcard node ID, for a client that does not know which node it is dialling. No node has this ID.
  *
  * @category constants
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const anyNode = ""
 
@@ -125,7 +125,7 @@ export const fault = (
  * message, for example "a node".
  *
  * @category guards
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const faultOfName = (what: string, name: string): string | undefined => {
   const size = nameSize(name) - 1
@@ -185,7 +185,7 @@ const readPast = (reader: ByteReader): Past => ({ origin: reader.u53(), founders
  * Encodes a frame that sends an updated cluster ID (`past`) to a connected peer.
  *
  * @category encoding
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const encodePast = (past: Past): ReadonlyArray<Uint8Array> => {
   const writer = new ByteWriter(headerBytes + 16, headerBytes)
@@ -197,7 +197,7 @@ export const encodePast = (past: Past): ReadonlyArray<Uint8Array> => {
  * Decodes the payload of a frame produced by `encodePast`.
  *
  * @category decoding
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const decodePast = (payload: Buffer): Result.Result<Past, WireError> => decodeWith(payload, readPast)
 
@@ -241,7 +241,7 @@ const readAttributes = (reader: ByteReader): Record<string, string> => {
  * The newest protocol version that both ranges contain, or undefined.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const newestCommon = (one: Protocols, other: Protocols): number | undefined => {
   const newest = Math.min(one.newest, other.newest)

@@ -4,7 +4,7 @@
  * This module uses `effect/http` and `effect/observability`, which Effect may change in a minor version. Only
  * applications that import this module are affected.
  *
- * @since 0.1.0
+ * @since 0.3.0
  */
 import * as Effect from "effect/Effect"
 import * as HttpRouter from "effect/http/HttpRouter"
@@ -28,7 +28,7 @@ const withoutType = (_: string, name: string, help: string, series: string): str
  * The metrics in Prometheus text format, for a server that does not use `HttpRouter`.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const text: Effect.Effect<string> = Effect.map(
   PrometheusMetrics.format(),
@@ -39,7 +39,7 @@ export const text: Effect.Effect<string> = Effect.map(
  * Serves the metrics at a path: `HttpRouter.serve(MetricsRoute.layer("/metrics"))`.
  *
  * @category layers
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const layer = (path: HttpRouter.PathInput) =>
   HttpRouter.add(

@@ -97,7 +97,7 @@ export interface TcpOptions {
  * milliseconds.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export type Input = Partial<
   Millis.WithDurations<TcpOptions, "handshakeTimeout" | "idleTimeout" | "backoffMin" | "backoffMax">

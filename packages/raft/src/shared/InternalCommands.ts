@@ -7,7 +7,7 @@
  * requires a capability, and every version with that capability supports the command. Nodes reject the command until
  * the cluster has enabled the capability.
  *
- * @since 0.1.0
+ * @since 0.5.0
  */
 import * as Effect from "effect/Effect"
 import type { Busy, Fatal, NotLeader, Unknown } from "../RaftError.ts"
@@ -21,7 +21,7 @@ const hidden = new WeakMap<object, string | undefined>()
  * unchanged. `capability` is the capability that the commands require. Default: state normalization.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const hide = (members: Readonly<Record<string, object>>, capability?: string): Record<never, never> => {
   for (const member of Object.values(members)) hidden.set(member, capability)
@@ -32,7 +32,7 @@ export const hide = (members: Readonly<Record<string, object>>, capability?: str
  * Checks whether a command was declared with `hide`.
  *
  * @category guards
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const isInternal = (command: object): boolean => hidden.has(command)
 
@@ -40,7 +40,7 @@ export const isInternal = (command: object): boolean => hidden.has(command)
  * Returns the capability that was passed to `hide` for a command.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const capabilityOf = (command: object): string | undefined => hidden.get(command)
 
@@ -51,7 +51,7 @@ const isCommand = (member: unknown): member is Command => typeof member === "fun
  * Sends an internal command. Does nothing if the client lacks it.
  *
  * @category running
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const send = (client: object, tag: string): ReturnType<Command> => {
   const command: unknown = Reflect.get(client, tag)

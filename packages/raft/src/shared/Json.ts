@@ -6,7 +6,7 @@
  * `{"\n":1}` with a backslash as the key. Nodes would diverge, so escaped keys are replaced with placeholders before
  * parsing.
  *
- * @since 0.1.0
+ * @since 0.5.0
  */
 
 const backslash = 0x5c
@@ -57,7 +57,7 @@ const withPlaceholders = (text: string, keys: Map<string, string>): string => {
  * applications.
  *
  * @category parsing
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const parse: (text: string) => ReturnType<typeof JSON.parse> = (text) => {
   if (!text.includes("\\")) return JSON.parse(text)

@@ -1,7 +1,7 @@
 /**
  * Log replay for tools that run outside a node. It reads a snapshot and the later entries exactly as a node does.
  *
- * @since 0.1.0
+ * @since 0.5.0
  */
 import * as Stream from "effect/Stream"
 import * as Entries from "../Entries.ts"
@@ -14,7 +14,7 @@ import type { Command } from "../StateMachine.ts"
  * One replay, with its own session table. It starts at the first log entry, or after the snapshot passed to `state`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface LogReplay {
   /**
@@ -30,7 +30,7 @@ export interface LogReplay {
  * Starts a replay.
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const make = (): LogReplay => {
   const sessionTable = new SessionTable()

@@ -4,7 +4,7 @@
  * The wall clock can be adjusted during a request or a lease, so use this clock for elapsed time. Its values are
  * unrelated to the time of day.
  *
- * @since 0.1.0
+ * @since 0.4.0
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -13,7 +13,7 @@ import * as Effect from "effect/Effect"
  * Reads the monotonic time synchronously, in milliseconds, for code that cannot run an effect.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.4.0
  */
 export const nowOf = (clock: Clock.Clock): number => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000
 
@@ -21,6 +21,6 @@ export const nowOf = (clock: Clock.Clock): number => Number(clock.monotonicTimeN
  * The current monotonic time, in milliseconds.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.4.0
  */
 export const now: Effect.Effect<number> = Effect.map(Clock.Clock, nowOf)

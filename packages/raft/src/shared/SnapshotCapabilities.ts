@@ -2,7 +2,7 @@
  * A snapshot records which capabilities the cluster had enabled. A state machine can read that list here while it
  * restores the snapshot.
  *
- * @since 0.1.0
+ * @since 0.5.0
  */
 import * as Context from "effect/Context"
 
@@ -10,7 +10,7 @@ import * as Context from "effect/Context"
  * A function that returns the capabilities. Until the snapshot's stream has been read, the list may be empty.
  *
  * @category references
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const SnapshotCapabilities = Context.Reference<() => ReadonlyArray<string>>("effect-raft/SnapshotCapabilities", {
   defaultValue: () => () => []

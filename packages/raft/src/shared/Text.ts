@@ -22,7 +22,7 @@ const decoder = new TextDecoder("utf-8", { fatal: true })
  * own `Uint8Array`, and the platform's byte arrays are not instances of it.
  *
  * @category guards
- * @since 0.1.0
+ * @since 0.4.0
  */
 export const isBytes = (value: unknown): value is Uint8Array => ArrayBuffer.isView(value)
 
@@ -30,7 +30,7 @@ export const isBytes = (value: unknown): value is Uint8Array => ArrayBuffer.isVi
  * Returns a view of the same memory as an instance of the global `Uint8Array`, the only byte type that schemas accept.
  *
  * @category conversions
- * @since 0.1.0
+ * @since 0.4.0
  */
 export const toInstance = (bytes: Uint8Array): Uint8Array => {
   // The annotation prevents narrowing, because the compiler assumes that there is only one `Uint8Array`.
@@ -77,7 +77,7 @@ const writeAscii = (text: string, memory: Uint8Array, start: number): boolean =>
  * Encodes several strings as UTF-8. If all are ASCII, one encoder call is enough, which is much faster.
  *
  * @category conversions
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const encodeAll = (strings: ReadonlyArray<string>): ReadonlyArray<Uint8Array> => {
   const all = strings.join("")

@@ -5,7 +5,7 @@ import type * as Duration from "effect/Duration"
  * Options for the stores.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.3.0
  */
 export interface Options {
   /**

@@ -33,6 +33,6 @@ export const parse = (text: string): Result.Result<ReadonlyArray<Member>, string
  * Formats a member list. The inverse of `parse`.
  *
  * @category conversions
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const format: (members: ReadonlyArray<Member>) => string = MemberList.format

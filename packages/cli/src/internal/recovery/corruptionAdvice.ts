@@ -104,7 +104,7 @@ const renewSnapshot = (report: Report | undefined): string =>
  * with shorter logs cannot outvote it.
  *
  * @category conversions
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const procedure = (report: Report | undefined): ReadonlyArray<string> => [
   "Do not stop any node yet: a running node may have the only complete state. "

@@ -22,7 +22,7 @@ export class Failure extends Data.TaggedError("Failure")<{ readonly code: 1 | 2;
  * Creates the failure for a request that was rejected without any change (exit code 2).
  *
  * @category errors
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const nothingChanged = (reason: string): Failure =>
   new Failure({ code: 2, sentence: `Nothing was changed: ${reason}` })
@@ -39,7 +39,7 @@ export type Any = OfBackup | RestorationError | CliError
  * The errors of a backup.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.3.0
  */
 export type OfBackup = Failure | BackupError | NotAStorage | StorageError
 

@@ -5,7 +5,7 @@
  * A remote client has the same API as the client on a node. It finds the leader, retries lost requests, and waits
  * through elections. A command is applied exactly once, however often it is retried.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
@@ -36,7 +36,7 @@ type Services = ReadonlyArray<Context.Key<unknown, unknown>>
  * Options shared by all remote clients. The client constructors accept any `Duration.Input` for durations.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface RequestOptions<Time extends Duration.Input = number> {
   /** How long a caller waits for a response. Default: 5 seconds. */
@@ -47,7 +47,7 @@ export interface RequestOptions<Time extends Duration.Input = number> {
  * Options for `client`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface ClientOptions<Time extends Duration.Input = number, Node extends Contact = Member>
   extends RequestOptions<Time>
@@ -62,7 +62,7 @@ export interface ClientOptions<Time extends Duration.Input = number, Node extend
  * Options for `clientHttp`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface HttpClientOptions<Time extends Duration.Input = number> extends RequestOptions<Time> {
   /**
@@ -107,7 +107,7 @@ const layerOf = <const S extends Services, E, R>(
  * however often it is retried.
  *
  * @category layers
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const client = <const S extends Services>(
   services: S,
@@ -136,7 +136,7 @@ export const client = <const S extends Services>(
  * proxy. Add `ClientRoute.layer` from `@effect-raft/transport` to each node's HTTP server.
  *
  * @category layers
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const clientHttp = <const S extends Services>(
   services: S,
@@ -152,7 +152,7 @@ export const clientHttp = <const S extends Services>(
  * Options for `handleRequest`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.4.0
  */
 export interface AnswerOptions {
   /** The operations that the sender may use. Default: every operation of every service. */
@@ -199,6 +199,6 @@ export const handleRequest = (request: string, options: AnswerOptions = {}): Eff
 /**
  * @deprecated Use `handleRequest`.
  * @category combinators
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const answer: typeof handleRequest = handleRequest

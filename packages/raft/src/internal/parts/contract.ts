@@ -20,7 +20,7 @@ import type { Served } from "../remote/protocol/partContract.ts"
  * `abilities` are shared by all services of a node, so prefix them with the part's ID.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Machine extends Omit<StateMachine["Service"], "due" | "isVolatile" | "timeInFunctions" | "wake"> {
   /** Present if the state outlives the process. */
@@ -31,7 +31,7 @@ export interface Machine extends Omit<StateMachine["Service"], "due" | "isVolati
  * The log that a node has opened.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Log {
   /** Identifies the log. It is the node's disk ID, which changes when the data directory is replaced or restored. */
@@ -49,7 +49,7 @@ export interface Log {
  * because the node recovers lost writes from the log and the snapshot.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Disk {
   /**
@@ -75,7 +75,7 @@ export interface Disk {
  * full, and until all members run the part.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Access extends Pick<Raft["Service"], "propose" | "read"> {}
 
@@ -83,7 +83,7 @@ export interface Access extends Pick<Raft["Service"], "propose" | "read"> {}
  * The statistics that a part adds to the node's status.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Report {
   /** The size of the part's own files, in bytes. */
@@ -96,7 +96,7 @@ export interface Report {
  * A part on a running node.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Connected<Client> {
   /** The implementation of the service that the part provides. */
@@ -117,7 +117,7 @@ export interface Connected<Client> {
  * A part whose resources are open, before its node starts.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Opened<Client> {
   readonly machine: Machine
@@ -133,7 +133,7 @@ export interface Opened<Client> {
  * The definition of a part, for `make`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.5.0
  */
 export interface Definition<Self, Client> {
   /** The part's name in the log and in snapshots, 1 to 255 bytes long. Never change it. */

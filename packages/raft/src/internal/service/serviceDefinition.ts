@@ -263,7 +263,7 @@ export type Handlers<D extends Definition> =
  * the cluster clock.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.4.0
  */
 export type ClusterTime = number & { readonly "no date"?: never }
 
@@ -293,7 +293,7 @@ type CommandFunction<D extends Definition, T extends keyof D["commands"], AnyRes
  * `toLayer` accepts `Functions<D, true>`, whose commands may also return a successful `Result`, as `Result.gen` does.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export type Functions<D extends Definition, AnyResult extends boolean = false> =
   & { readonly [T in keyof D["commands"]]: CommandFunction<D, T, AnyResult> }
@@ -328,7 +328,7 @@ export type PreviousHandlers<D extends Definition> = {
  * to the current one.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface EarlierState<out State> {
   readonly schema: Codec
@@ -347,7 +347,7 @@ export interface EarlierState<out State> {
  * ```
  *
  * @category constructors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const migrateFrom = <S extends Codec, State>(
   schema: S,
@@ -359,7 +359,7 @@ export const migrateFrom = <S extends Codec, State>(
  *
  * @deprecated Use `migrateFrom`.
  * @category constructors
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const earlierState: typeof migrateFrom = migrateFrom
 
@@ -367,7 +367,7 @@ export const earlierState: typeof migrateFrom = migrateFrom
  * Options of `toLayer`: timed state changes and state migrations.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export interface LayerOptions<State> {
   /**
@@ -406,7 +406,7 @@ export interface NodeLayer<Self> {
  * application.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.4.0
  */
 export interface Description {
   /** Creates a new state machine, as each node does. */
@@ -470,7 +470,7 @@ export type WatchArguments<Payload> = {} extends Payload ? [payload?: Payload, o
  *   `at`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export type Change<D extends Definition> =
   | {

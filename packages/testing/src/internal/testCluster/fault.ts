@@ -10,7 +10,7 @@ import type { ProxyFaults } from "./simulatedHttp.ts"
  * The in-memory disks of a cluster. `spare` is how many disks may be corrupted or lost now.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.2.0
  */
 export type Disks =
   & Pick<Internal.Disks, "spare" | "damage" | "lose" | "repair">

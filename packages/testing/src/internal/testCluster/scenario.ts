@@ -18,7 +18,7 @@ import * as TrackedNetwork from "./trackedNetwork.ts"
  * A node of a `scenario`. Each effect looks up the node when it runs.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.3.0
  */
 export interface ScenarioNode<Services> {
   /** Runs an effect with the node's services, after a pending `start`. Dies if the node exits meanwhile. */
@@ -37,7 +37,7 @@ export interface ScenarioNode<Services> {
  * The cluster of a `scenario`. The nodes are `n1`, `n2` and so on.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.3.0
  */
 export interface ScenarioCluster<Services> {
   /** The node that is leader when the effect runs. `leader.run` and the other operations wait for a leader. */
@@ -63,7 +63,7 @@ export interface ScenarioCluster<Services> {
  * Options for `scenario`.
  *
  * @category models
- * @since 0.1.0
+ * @since 0.3.0
  */
 export interface ScenarioOptions<Config extends RaftConfig.Input = Partial<RaftConfig.Options>> {
   /** The number of nodes. Default: 3. */
@@ -198,7 +198,7 @@ const clusterOf = <Services>(
  * - Waiting for a real file, socket or promise fails, because virtual time does not wait for them.
  *
  * @category testing
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const scenario = <Services, LayerError, A, E>(
   layer: (options: Raft.Options) => Layer.Layer<Services | Raft.Raft, LayerError, Storage | Transport>,

@@ -7,7 +7,7 @@
  * only after losing its connection. A restarted peer sends a new `session` number. Its new connection always replaces
  * the old one, which may still appear alive.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { LogPosition } from "effect-raft/engine"
 import type { Peer } from "effect-raft/Transport"

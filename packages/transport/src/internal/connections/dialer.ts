@@ -33,7 +33,7 @@ import type { TransportLog } from "./transportLog.ts"
  * otherwise.
  *
  * @category guards
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const faultOf = ({ address, id }: Membership.Member): string | undefined =>
   faultOfName("a node", id) ?? faultOfMember(address)
@@ -127,7 +127,7 @@ const withCertificateError = ({ credentials }: NodeContext, closeReason: Ending)
  * the connection until it closes.
  *
  * @category combinators
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const dialOnce = (
   context: NodeContext,

@@ -6,7 +6,7 @@
  * the socket. The sender therefore follows its data with a ping, and keeps at most one ping outstanding. The pong
  * acknowledges all data before the ping. The window shrinks if the round trip takes much longer than on an idle link.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 
 /** The initial and minimum window size, in bytes. */

@@ -102,7 +102,7 @@ export class Credentials {
  * for a client.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.4.0
  */
 export const faultOf = (
   { material }: Current,
@@ -116,7 +116,7 @@ export const faultOf = (
  * The subject and expiry time of whichever certificate in the node's chain expires first.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.3.0
  */
 export const firstToExpire = ({ material }: Current): { readonly subject: string; readonly until: number } => {
   const expiries = certificatesIn(material.cert).map(({ subject, validTo }) => ({

@@ -123,7 +123,7 @@ const isSame = ({ entries, message: one }: Envelope, { entries: others, message:
  * The queueing priority of a message.
  *
  * @category getters
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const waitingOf = ({ chunk, entries, message }: Envelope): Waiting => {
   if (chunk !== undefined || entries !== undefined) return "bulk"

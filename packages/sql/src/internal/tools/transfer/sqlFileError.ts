@@ -14,7 +14,7 @@ import { messageOf } from "../../statements/errcode.ts"
  * - `Failed`: any other failure, such as a full disk.
  *
  * @category errors
- * @since 0.1.0
+ * @since 0.5.0
  */
 export class SqlFileError extends Schema.TaggedError<SqlFileError>()("SqlFileError", {
   reason: Schema.Literals(reasons),

@@ -12,7 +12,7 @@ import type { Configuration } from "../../../ModelCheck.ts"
  * Three nodes bootstrap a cluster while nodes crash.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const founding: Configuration = {
   name: "founding",
@@ -27,7 +27,7 @@ export const founding: Configuration = {
  * Two nodes and a witness bootstrap a cluster while nodes crash.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const foundingWithWitness: Configuration = {
   name: "founding-witness",
@@ -42,7 +42,7 @@ export const foundingWithWitness: Configuration = {
  * Bootstrap with conflicting initial members: n3 has a longer list, which is corrected during recovery.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const foundersDiffer: Configuration = {
   name: "founders-differ",
@@ -58,7 +58,7 @@ export const foundersDiffer: Configuration = {
  * list.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const grownByConfiguration: Configuration = {
   name: "grown-by-configuration",
@@ -75,7 +75,7 @@ export const grownByConfiguration: Configuration = {
  * upgraded at any point.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const upgrade: Configuration = {
   name: "upgrade",

@@ -66,7 +66,7 @@ export const replacement: Configuration = {
  * n1 starts to replace n2 with n3, and either n2 or n3 is removed before n3 has caught up.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const waitingReplacement: Configuration = {
   name: "replacement-waits",
@@ -81,7 +81,7 @@ export const waitingReplacement: Configuration = {
  * n2 restarts after all voters were replaced, and has none of the current members in its log.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const removedWhileAway: Configuration = {
   name: "removed-while-away",
@@ -122,7 +122,7 @@ export const transfer: Configuration = {
  * blocked too.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.4.0
  */
 export const succession: Configuration = {
   name: "succession",

@@ -93,7 +93,7 @@ export const leases: Configuration = {
  * n1 restarts with an election timeout four times that of n2 and n3. It then becomes leader and serves lease reads.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const leasesWithOtherSettings: Configuration = {
   name: "leases-settings",
@@ -135,7 +135,7 @@ export const leasesInTransfers: Configuration = {
  * While the leader holds a lease, followers receive possibly false reports that it is down.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const leasesWithHints: Configuration = {
   name: "leases-hints",
@@ -149,7 +149,7 @@ export const leasesWithHints: Configuration = {
  * While the leader acquires its first lease, followers receive reports that it is down.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const firstLeaseWithHints: Configuration = {
   name: "first-lease-hints",
@@ -163,7 +163,7 @@ export const firstLeaseWithHints: Configuration = {
  * Only n3 has promised n1 a lease, and n3 has since restarted. The leader is reported down.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const leasesWithRestarts: Configuration = {
   name: "leases-restarts",
@@ -177,7 +177,7 @@ export const leasesWithRestarts: Configuration = {
  * The leader is reported down during a leadership transfer, and may crash.
  *
  * @category configurations
- * @since 0.1.0
+ * @since 0.5.0
  */
 export const transfersWithHints: Configuration = {
   name: "transfer-hints",
