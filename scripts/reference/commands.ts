@@ -25,6 +25,17 @@ const rowOf = (purpose: string, { flags, usage }: HelpDoc.HelpDoc): Row => {
   return [`\`${usage.replaceAll(/^effect-raft | <subcommand>| \[flags\]/g, "")}\``, purpose, own.map(flagOf).join(", ")]
 }
 
+/** The usage line of `backup` cannot show that a single argument is the file, so each form gets a row. */
+const formsOf = (row: Row): ReadonlyArray<Row> => {
+  const [usage, , flags = ""] = row
+  if (usage !== "`backup <directory> [<file>]`") return [row]
+  const without = (names: RegExp) => flags.split(", ").filter((flag) => !names.test(flag)).join(", ")
+  return [
+    ["`backup <file>`", "Back up a running cluster", without(/--snapshot-url|--allow-diverged/)],
+    ["`backup <directory> <file>`", "Back up a node's data directory", without(/--from/)]
+  ]
+}
+
 const rowsBelow = (path: ReadonlyArray<string>, parent: HelpDoc.HelpDoc): Effect.Effect<ReadonlyArray<Row>> =>
   Effect.gen(function*() {
     const rows: Array<Row> = []
@@ -32,7 +43,7 @@ const rowsBelow = (path: ReadonlyArray<string>, parent: HelpDoc.HelpDoc): Effect
       const { description, name, shortDescription } of parent.subcommands?.flatMap(({ commands }) => commands) ?? []
     ) {
       const help = yield* helpOf([...path, name])
-      rows.push(rowOf(shortDescription ?? description, help), ...yield* rowsBelow([...path, name], help))
+      rows.push(...formsOf(rowOf(shortDescription ?? description, help)), ...yield* rowsBelow([...path, name], help))
     }
     return rows
   })
