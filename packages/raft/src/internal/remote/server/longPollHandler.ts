@@ -65,6 +65,7 @@ const serve = Effect.fnUntraced(
       }
     })
 
+    // One read serves the whole poll, so an update also waits for the first results of the poll's other watches.
     const read = readFor(requests, applied())
     yield* scan(read).pipe(
       // A read index satisfies any staleness bound, so one watch's bound need not turn the others away.

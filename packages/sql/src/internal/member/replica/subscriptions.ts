@@ -45,5 +45,8 @@ const wrap = (reactivity: Reactivity): Subscriptions => {
   return counts
 }
 
-/** A live view, which lacks the subscriptions from before the first call. */
+/**
+ * A live view, which lacks the subscriptions from before the first call, when the node starts. The apply pipeline may
+ * hold back the commands that those wait for, so they are notified up to a second late.
+ */
 export const subscriptionsOf = (reactivity: Reactivity): Subscriptions => wrapped.get(reactivity) ?? wrap(reactivity)

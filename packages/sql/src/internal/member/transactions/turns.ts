@@ -174,6 +174,8 @@ export class Turns {
       this.#giveUp(Strength.advisory)
     } else if (holder.strength > Strength.advisory && holder.isRemote && !turn.isClosed) {
       // Name the holder in the log, so that it keeps the reservation if it fails over to another member.
+      // If this member dies before the holder's first tick, or while the holder commits, no other member can release
+      // the turn. Writers can then wait for one lease, and a transaction without retries can conflict.
       turn.isClosed = true
       return this.#log.send("pass", `${turn.name}\n${holder.name}`)
     }
