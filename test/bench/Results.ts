@@ -44,6 +44,12 @@ export const formatValue = (value: number): string => {
 
 export const roundsOf = ({ rounds }: Results): string => `${rounds} round${rounds === 1 ? "" : "s"}`
 
+/** Says what a result means. A round can take several samples, so even a single round can have a range. */
+export const meaningOf = ({ rounds, rows }: Results): string =>
+  rounds === 1 && rows.every(({ high, low }) => low === high)
+    ? "The variation between rounds is unknown."
+    : "Each result is the median of all samples, with their range in parentheses if they differ."
+
 /** The results table: one row per measurement, one column per subject. */
 export const figures = ({ rows }: Results): ReadonlyArray<ReadonlyArray<string>> => {
   const names = [...new Set(rows.map(({ contestant }) => contestant))]
@@ -83,7 +89,7 @@ export const columns = (cells: ReadonlyArray<ReadonlyArray<string>>): string => 
 export const print = (results: Results): string =>
   [
     `${results.title}\n`,
-    `${results.conditions}\n${roundsOf(results)}; medians, with the range in parentheses.\n`,
+    `${results.conditions}\n${roundsOf(results)}. ${meaningOf(results)}\n`,
     columns(figures(results)),
     "",
     ...(results.ratios.length === 0 ? [] : [columns(comparison(results)), ""]),
