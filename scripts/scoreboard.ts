@@ -10,8 +10,10 @@
  *     mutants.json     the results of mutants                  pnpm mutate
  *     model.json       { bound, configurations }                pnpm model --json FILE
  *     simulate.json    { command, seeds, operations, faults }   pnpm simulate --json FILE
- *     torture.json     { hours, failed, runs, counts }          pnpm torture --json FILE
+ *     torture.json     { hours, failures, runs, counts }        pnpm torture --json FILE
  *     routine.json     a table for each database size           pnpm torture --only routine --json FILE
+ *
+ * After a failed torture run, add a `cause` to its entry in `failures`.
  */
 import { spawnSync } from "node:child_process"
 import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -21,7 +23,7 @@ import { fileURLToPath } from "node:url"
 import { add, type Counts } from "../test/fixtures/TestCounts.ts"
 import * as Findings from "./mutation/findings.ts"
 import * as MeasuredCommit from "./pages/measuredCommit.ts"
-import type { Tally } from "./torture.ts"
+import type * as Torture from "./torture.ts"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
 const figuresFolder = join(root, "docs/internals/scoreboard")
@@ -34,17 +36,27 @@ interface Tests extends MeasuredCommit.Measured {
   readonly files: Readonly<Record<string, Counts>>
 }
 
-/** The model checker's results. The page shows every field except timings. */
+/** The model checker's search of one configuration. */
+interface Search {
+  readonly name: string
+  readonly states: number
+  readonly depth: number
+  readonly isExhausted: boolean
+}
+
 interface Model extends MeasuredCommit.Measured {
   /** The maximum number of states for each configuration. */
   readonly bound: number
-  readonly configurations: ReadonlyArray<Readonly<Record<string, unknown>>>
+  readonly configurations: ReadonlyArray<Search>
 }
 
 interface Simulated extends MeasuredCommit.Measured {
   readonly command: string
-  readonly faults?: Counts
-  readonly [figure: string]: unknown
+  readonly seeds: number
+  readonly operations: number
+  readonly failed: number
+  readonly undecided: number
+  readonly faults: Counts
 }
 
 export interface RoutineRun extends MeasuredCommit.Measured {
@@ -62,7 +74,7 @@ export interface Figures {
   readonly mutants: Findings.Findings | undefined
   readonly model: Model | undefined
   readonly simulate: Simulated | undefined
-  readonly torture: (Tally & MeasuredCommit.Measured) | undefined
+  readonly torture: Torture.Recorded | undefined
 }
 
 const load = <A>(folder: string, name: string): A | undefined => {
@@ -90,18 +102,12 @@ export const commitsOf = ({ model, mutants, simulate, tests, torture }: Figures)
 
 // ---- page generation ----
 
-const format = (value: unknown): string => {
-  if (typeof value === "number") return value.toLocaleString("en-US", { maximumFractionDigits: 1 })
-  return typeof value === "boolean" ? (value ? "yes" : "no") : String(value ?? "")
-}
-
-/** Turns `diskFailures` into "disk failures". */
-const inWords = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)
+const format = (value: number): string => value.toLocaleString("en-US", { maximumFractionDigits: 1 })
 
 const total = (counts: Counts): number => Object.values(counts).reduce((sum, count) => sum + count, 0)
 
 const list = (counts: Counts): string =>
-  Object.entries(counts).map(([what, count]) => `${format(count)} ${what}`).join(", ")
+  Object.entries(counts).map(([what, count]) => `${what} (${format(count)})`).join(", ")
 
 const row = (cells: ReadonlyArray<string>): string => `| ${cells.join(" | ")} |`
 
@@ -120,16 +126,17 @@ const ofMutants = (mutants: Findings.Findings): string => {
 }
 
 const ofModel = ({ configurations }: Model): string => {
-  const states = configurations.reduce((sum, { states }) => sum + Number(states), 0)
-  return `${format(states)} states of ${configurations.length} clusters`
+  const states = configurations.reduce((sum, { states }) => sum + states, 0)
+  const exhaustive = configurations.filter(({ isExhausted }) => isExhausted).length
+  return `${format(states)} states; ${exhaustive} of ${configurations.length} searches were exhaustive`
 }
 
-const ofSimulation = ({ failed, faults = {}, operations, seeds, undecided = 0 }: Simulated): string =>
+const ofSimulation = ({ failed, faults, operations, seeds, undecided }: Simulated): string =>
   `${format(seeds)} clusters, ${format(operations)} operations, ${format(total(faults))} faults; ${
     format(failed)
   } failed${undecided === 0 ? "" : `, ${format(undecided)} undecided`}`
 
-const ofTorture = ({ failed, hours, runs }: Tally): string =>
+const ofTorture = ({ failed, hours, runs }: Torture.Tally): string =>
   `${format(total(runs))} runs in ${format(hours)} hours; ${format(failed)} failed`
 
 /** The summary table: each method, its extent, its commits, and the command to repeat it. */
@@ -144,7 +151,7 @@ const summary = (figures: Figures): string => {
       MeasuredCommit.range(commits.mutants),
       "`pnpm mutate`"
     ], [
-      "**Model checking**: every order of events in a small cluster, within bounds",
+      "**Model checking**: a search through the orders of events in a small cluster",
       model === undefined ? missing : ofModel(model),
       MeasuredCommit.range(commits.model),
       "`pnpm model`"
@@ -152,7 +159,7 @@ const summary = (figures: Figures): string => {
       "**Deterministic simulation**: whole nodes and their storage under injected faults; histories must be linearizable",
       simulate === undefined ? missing : ofSimulation(simulate),
       MeasuredCommit.range(commits.simulate),
-      "`pnpm simulate`"
+      `\`${simulate?.command ?? "pnpm simulate"}\``
     ], [
       "**Disk fault injection**: a power loss after each disk call, and an error in each",
       tests === undefined
@@ -179,50 +186,37 @@ const summary = (figures: Figures): string => {
   )
 }
 
-/** Figures that depend on the machine's speed, which the page omits. */
-const timings = ["seconds", "statesPerSecond"]
+const aboutFailures = ({ simulate, torture }: Figures): ReadonlyArray<string> => {
+  const items = (torture?.failures ?? []).map(({ cause = "The cause is not known.", commit, seed, suite, test }) =>
+    `- **Torture suite \`${suite}\`, ${test}**, with seed ${seed} on ${MeasuredCommit.range([commit])}. ${cause}`
+  )
+  if (simulate !== undefined && simulate.failed > 0) {
+    items.push(
+      `- **Deterministic simulation**: ${simulate.failed} failed. \`${simulate.command}\` prints each failure.`
+    )
+  }
+  return items.length === 0 ? [] : ["## Failures", items.join("\n")]
+}
 
 const aboutModel = (model: Model | undefined): ReadonlyArray<string> => {
   if (model === undefined) return []
-  const found = new Set(["name", ...model.configurations.flatMap((each) => Object.keys(each))])
-  const columns = [...found].filter((name) => !timings.includes(name))
-  const cell = (column: string, value: unknown) => column === "name" ? `\`${format(value)}\`` : format(value)
+  const searches = (isExhausted: boolean) => model.configurations.filter((each) => each.isExhausted === isExhausted)
   return [
     "## Model checking",
-    `\`pnpm model --states ${model.bound} --json docs/internals/scoreboard/model.json\`. A search is exhausted when it has visited every state `
-    + "that its configuration allows.",
-    table(columns.map(inWords), model.configurations.map((each) => columns.map((column) => cell(column, each[column]))))
+    `\`pnpm model --states ${model.bound}\` on ${MeasuredCommit.range(model.commits)}. Each search has a `
+    + "[configuration](../packages/testing/src/internal/modelCheck/configurations) that bounds its nodes and events. "
+    + "The depth is the number of events on the path to the deepest state.",
+    "### Exhaustive searches",
+    "These searches visited every state that their configuration allows.",
+    table(
+      ["configuration", "states", "depth"],
+      searches(true).map(({ depth, name, states }) => [`\`${name}\``, format(states), format(depth)])
+    ),
+    "### Incomplete searches",
+    `These searches stopped at the limit of ${format(model.bound)} states, and say nothing about the remaining states.`,
+    table(["configuration", "depth"], searches(false).map(({ depth, name }) => [`\`${name}\``, format(depth)]))
   ]
 }
-
-const aboutSimulation = (simulate: Simulated | undefined): ReadonlyArray<string> => {
-  if (simulate === undefined) return []
-  const { command, commits: _, faults = {}, ...figures } = simulate
-  return [
-    "## Deterministic simulation",
-    `\`${command}\``,
-    table(
-      ["metric", "count"],
-      [
-        ...Object.entries(figures).map(([what, value]) => [inWords(what), format(value)]),
-        ...Object.entries(faults).map(([kind, count]) => [`fault: ${kind}`, format(count)])
-      ]
-    )
-  ]
-}
-
-const aboutTests = (tests: Tests | undefined): ReadonlyArray<string> =>
-  tests === undefined ? [] : [
-    "## Test counters",
-    `\`${tests.command}\``,
-    table(
-      ["metric", "count"],
-      [
-        ["golden scripts", list(tests.scripts)],
-        ...Object.entries(tests.files).map(([file, counts]) => [`\`${file}\``, list(counts)])
-      ]
-    )
-  ]
 
 const aboutRoutine = (runs: Figures["routine"]): ReadonlyArray<string> =>
   runs === undefined ? [] : [
@@ -241,15 +235,11 @@ const aboutRoutine = (runs: Figures["routine"]): ReadonlyArray<string> =>
     ])
   ]
 
-const aboutTorture = (torture: Tally | undefined): ReadonlyArray<string> =>
+const aboutTorture = (torture: Torture.Recorded | undefined): ReadonlyArray<string> =>
   torture === undefined ? [] : [
     "## Torture",
-    "`pnpm torture --minutes 60 --json docs/internals/scoreboard/torture.json`. Each invocation adds to these figures.",
-    table(["suite", "runs"], Object.entries(torture.runs).map(([name, count]) => [name, format(count)])),
-    ...Object.entries(torture.counts ?? {}).flatMap(([name, counts]) => [
-      `Counters reported by the \`${name}\` runs:`,
-      table(["metric", "count"], Object.entries(counts).map(([what, count]) => [what, format(count)]))
-    ])
+    `\`pnpm torture\` on ${MeasuredCommit.range(torture.commits)} ran these suites, with the number of runs in `
+    + `parentheses: ${list(torture.runs)}.`
   ]
 
 export const page = (figures: Figures): string =>
@@ -260,13 +250,14 @@ export const page = (figures: Figures): string =>
       "The results of recorded test runs. Each describes the commit on which it was recorded, not later code. A `+` marks "
       + "changes on top of that commit, and a range marks figures that were collected over several commits.",
       summary(figures),
-      "The [invariants](./internals/invariants.md) are checked after every step, in all of these and in production.",
-      "No test proves the absence of bugs. The model checker covers only small clusters and short histories. The simulation "
-      + "samples its faults randomly. Surviving mutants are listed with a reason.",
+      "The engine checks its [invariants](./internals/invariants.md) after every step, in tests and in production.",
+      "No test proves the absence of bugs. The model checker covers only small clusters and short histories. Simulations, "
+      + "walks and torture runs take random samples, so none of them is exhaustive. The mutants are a chosen list of rules.",
+      "The raw counters are in `docs/internals/scoreboard`. The git history of that folder has earlier recordings and "
+      + "their failures, which this page does not count.",
+      ...aboutFailures(figures),
       ...aboutRoutine(figures.routine),
       ...aboutModel(figures.model),
-      ...aboutSimulation(figures.simulate),
-      ...aboutTests(figures.tests),
       ...aboutTorture(figures.torture)
     ].join("\n\n")
   }\n`

@@ -26,8 +26,9 @@ describe("the evidence page", () => {
     assert.notInclude(nothing, "##")
   })
 
-  it("includes all figures of the model checker and the simulation", () => {
-    const commits = ["2026-02-01T10:00 aaaaaaaa"]
+  it("names each failure, the exhaustive searches and the commits", () => {
+    const commit = "2026-02-01T10:00 aaaaaaaa"
+    const commits = [commit]
     const reported = Scoreboard.page({
       tests: {
         commits,
@@ -39,7 +40,10 @@ describe("the evidence page", () => {
       model: {
         commits,
         bound: 2_000_000,
-        configurations: [{ name: "three nodes", states: 1_234_567, isExhausted: true, seconds: 12.5 }]
+        configurations: [
+          { name: "five nodes", states: 2_000_000, depth: 9, isExhausted: false },
+          { name: "three nodes", states: 1_234_567, depth: 30, isExhausted: true }
+        ]
       },
       simulate: {
         commits,
@@ -47,24 +51,30 @@ describe("the evidence page", () => {
         seeds: 200,
         failed: 1,
         undecided: 2,
-        diskFailures: 41_000,
+        operations: 41_000,
         faults: { kill: 17 }
       },
       torture: {
         commits: [...commits, "2026-01-01T10:00 bbbbbbbb+", "2026-01-02T10:00 cccccccc"],
         hours: 6.04,
-        failed: 0,
+        failed: 2,
+        failures: [
+          { suite: "walks", test: "a walk", seed: 7, commit, cause: "A vote was lost." },
+          { suite: "damage", test: "a torn file", seed: 8, commit }
+        ],
         runs: { walks: 1200, damage: 30 }
       }
     })
 
-    assert.include(reported, "| `three nodes` | 1,234,567 | yes |")
-    assert.include(reported, "| disk failures | 41,000 |\n| fault: kill | 17 |")
-    assert.include(reported, "| golden scripts | 3 reads, 4 elections |\n| `a.test.ts` | 2 walks |")
+    assert.include(reported, "3,234,567 states; 1 of 2 searches were exhaustive")
+    assert.match(reported, /### Exhaustive[^#]*`three nodes`[^#]*### Incomplete[^#]*`five nodes`/)
+    assert.include(reported, "`walks`, a walk**, with seed 7 on `aaaaaaaa` (2026-02-01). A vote was lost.")
+    assert.include(reported, "with seed 8 on `aaaaaaaa` (2026-02-01). The cause is not known.")
+    assert.include(reported, "**Deterministic simulation**: 1 failed.")
     assert.include(reported, "0 steps of 5 clusters")
     assert.include(reported, "17 faults; 1 failed, 2 undecided | `aaaaaaaa` (2026-02-01) |")
-    assert.include(reported, "1,230 runs in 6 hours; 0 failed | `bbbbbbbb+` (2026-01-01) to `aaaaaaaa` (2026-02-01) |")
-    assert.include(reported, "| walks | 1,200 |\n| damage | 30 |")
+    assert.include(reported, "1,230 runs in 6 hours; 2 failed | `bbbbbbbb+` (2026-01-01) to `aaaaaaaa` (2026-02-01) |")
+    assert.include(reported, "walks (1,200), damage (30)")
   })
 })
 
@@ -83,6 +93,22 @@ describe("the mutants page", () => {
       Findings.page(findings, changed),
       `**0 of 0** mutants that were run were killed. There are ${mutants.length};`
     )
+  })
+
+  it("lists only the mutants that survive or have not run", () => {
+    const mutant = { ...mutants[0] ?? assert.fail("no mutants are defined"), removes: "a rule", survives: "a reason" }
+    const row = (name: string, test: string | null): Findings.Row => ({
+      name,
+      commit: "",
+      digest: Findings.digestOf(mutant),
+      findings: { near: { test, seconds: 1 } }
+    })
+    const page = Findings.page(
+      { command: "", mutants: [row("a", "a.test.ts"), row("b", null)] },
+      ["a", "b", "c"].map((name) => ({ ...mutant, name }))
+    )
+
+    assert.include(page, "## Not killed\n\n- `b` (a rule) survives: a reason\n- `c` (a rule) has not run\n")
   })
 
   it("has no survival reason for a killed mutant", () => {

@@ -1,6 +1,8 @@
 /** Tests the torture runner's seeds, reports and totals. */
 import { assert, describe, it } from "@effect/vitest"
-import { globSync } from "node:fs"
+import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import * as Torture from "../torture.ts"
 
@@ -49,6 +51,18 @@ describe("torture", () => {
   it("treats every non-zero exit code as a failure", () => {
     assert.strictEqual(Torture.resultOf(job, 1, report("passed", "no such module")).failures[0]?.why, "no such module")
     assert.strictEqual(Torture.resultOf(job, 1, report("passed")).failures.length, 1)
+  })
+
+  it("records a failure with its seed and commit, and keeps it through later runs", ({ onTestFinished }) => {
+    const folder = mkdtempSync(join(tmpdir(), "torture-"))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const file = join(folder, "torture.json")
+
+    Torture.record(file, "first", "walks", 0, Torture.resultOf(job, 1, report("failed")))
+    Torture.record(file, "second", "walks", 0, Torture.resultOf(job, 0, report("passed")))
+
+    const { failures }: Torture.Recorded = JSON.parse(readFileSync(file, "utf8"))
+    assert.deepStrictEqual(failures, [{ suite: "walks", seed: 7, commit: "first", test: "a walk" }])
   })
 
   it("adds each run and its counters to the previous totals", () => {
