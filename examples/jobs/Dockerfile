@@ -24,7 +24,7 @@ RUN mkdir /data && chown node:node /data
 VOLUME /data
 USER node
 
-# Peers dial the address in RAFT_members or RAFT_peers. Inside the container, the node listens on all interfaces.
+# Peers dial the address in RAFT_MEMBERS or RAFT_PEERS. Inside the container, the node listens on all interfaces.
 ENV NODE_ENV=production JOBS_DATA=/data JOBS_HOST=0.0.0.0 JOBS_PORT=8080 RAFT_TCP_LISTEN=0.0.0.0:7101
 EXPOSE 7101 8080
 

@@ -1,7 +1,7 @@
 # Three nodes on Kubernetes 1.26 or later. Push the Dockerfile's image to a registry that the cluster can pull from,
 # and set `image` below. Then:
 #
-#     kubectl create secret generic jobs --from-literal=RAFT_TCP_secret="$(openssl rand -base64 32)"
+#     kubectl create secret generic jobs --from-literal=RAFT_TCP_SECRET="$(openssl rand -base64 32)"
 #     kubectl apply -f kubernetes.yaml
 #     kubectl exec jobs-0 -- npx effect-raft status
 #
@@ -21,7 +21,7 @@
 #     kubectl logs jobs-2
 #     kubectl exec jobs-0 -- npx effect-raft replace jobs-2-OLD jobs-2-NEW jobs-2.jobs:7101
 #
-# To scale to five nodes, set `replicas: 5`, add jobs-3 and jobs-4 to RAFT_peers, and apply the file. Once the new pods run:
+# To scale to five nodes, set `replicas: 5`, add jobs-3 and jobs-4 to RAFT_PEERS, and apply the file. Once the new pods run:
 #
 #     kubectl exec jobs-0 -- npx effect-raft add jobs-3-NEW jobs-3.jobs:7101      # and then jobs-4
 #
@@ -70,8 +70,8 @@ spec:
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           envFrom: [{ secretRef: { name: jobs } }]
           env:
-            - { name: RAFT_id, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: RAFT_peers, value: "jobs-0=jobs-0.jobs:7101,jobs-1=jobs-1.jobs:7101,jobs-2=jobs-2.jobs:7101" }
+            - { name: RAFT_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: RAFT_PEERS, value: "jobs-0=jobs-0.jobs:7101,jobs-1=jobs-1.jobs:7101,jobs-2=jobs-2.jobs:7101" }
           readinessProbe: { httpGet: { path: /ready, port: 8080 }, timeoutSeconds: 5 }
           # Keeps the node running until the pod has left the HTTP Service, and until DNS caches have the new address of
           # the pod that restarted before it. `minReadySeconds` would not do that: a drain ignores it, and so does a

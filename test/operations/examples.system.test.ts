@@ -44,7 +44,7 @@ const run = Effect.fnUntraced(function*(
 /** The environment file from the README of `examples/jobs`, with local addresses. */
 const jobsSettings = Effect.gen(function*() {
   const page = readFileSync(join(examples, "jobs/README.md"), "utf8")
-  const [, file = ""] = /^```sh\n(RAFT_id=.*?)^```$/ms.exec(page) ?? []
+  const [, file = ""] = /^```sh\n(RAFT_ID=.*?)^```$/ms.exec(page) ?? []
   const [raft, http] = yield* freePorts(2)
   const directory = yield* Effect.acquireRelease(
     Effect.sync(() => mkdtempSync(join(tmpdir(), "jobs-"))),
@@ -52,10 +52,10 @@ const jobsSettings = Effect.gen(function*() {
   )
   // Docker keeps the quotes around values when it reads an environment file.
   const settings = {
-    RAFT_TCP_secret: undefined,
+    RAFT_TCP_SECRET: undefined,
     ...parseEnv(file),
-    RAFT_members: `n1=127.0.0.1:${raft}`,
-    RAFT_TCP_listen: `127.0.0.1:${raft}`,
+    RAFT_MEMBERS: `n1=127.0.0.1:${raft}`,
+    RAFT_TCP_LISTEN: `127.0.0.1:${raft}`,
     JOBS_DATA: `"${directory}"`,
     JOBS_HOST: `"127.0.0.1"`,
     JOBS_PORT: `"${http}"`
@@ -74,7 +74,7 @@ describe("the examples", () => {
   it.live("exit with 0 on SIGTERM: a queue node, and a worker with the same settings", () =>
     Effect.gen(function*() {
       const shown = yield* jobsSettings
-      const settings = { ...shown.settings, RAFT_cluster: "jobs", RAFT_TCP_secret: randomBytes(32).toString("base64") }
+      const settings = { ...shown.settings, RAFT_CLUSTER: "jobs", RAFT_TCP_SECRET: randomBytes(32).toString("base64") }
       const worker = yield* run("jobs/src/work.ts", [], settings)
       yield* worker.untilPrinted("message=\"request to n1 failed")
       const node = yield* run("jobs/src/node.ts", [], settings)
@@ -88,10 +88,10 @@ describe("the examples", () => {
   it.live("exit with 78 if the secret in the README's settings is left empty", () =>
     Effect.gen(function*() {
       const { settings } = yield* jobsSettings
-      assert.strictEqual(settings.RAFT_TCP_secret, "")
+      assert.strictEqual(settings.RAFT_TCP_SECRET, "")
       const node = yield* run("jobs/src/node.ts", [], settings)
       assert.strictEqual(yield* node.exited, 78)
-      yield* node.untilPrinted("RAFT_TCP_secret is empty")
+      yield* node.untilPrinted("RAFT_TCP_SECRET is empty")
     }))
 
   it.live("exit with 0 on SIGTERM: three nodes in one process", () =>

@@ -41,16 +41,16 @@ const namespace = ["--map-root-user", "--pid", "--fork", "--mount-proc"]
 const settings = Effect.gen(function*() {
   const [raft, http] = yield* freePorts(2)
   return {
-    RAFT_id: "n1",
-    RAFT_members: `n1=127.0.0.1:${raft}`,
-    RAFT_TCP_listen: `127.0.0.1:${raft}`,
+    RAFT_ID: "n1",
+    RAFT_MEMBERS: `n1=127.0.0.1:${raft}`,
+    RAFT_TCP_LISTEN: `127.0.0.1:${raft}`,
     JOBS_DATA: yield* temporary,
     JOBS_HOST: "127.0.0.1",
     JOBS_PORT: `${http}`
   }
 })
 
-type Settings = Omit<Effect.Success<typeof settings>, "RAFT_members">
+type Settings = Omit<Effect.Success<typeof settings>, "RAFT_MEMBERS">
 
 /** A bundle of the script that the unit runs. */
 const program = programOf("jobs")
@@ -100,7 +100,7 @@ const enqueue = ({ JOBS_PORT }: Settings) =>
 /** The settings that Kubernetes gives the nodes, with local addresses. */
 const onKubernetes = Effect.gen(function*() {
   const [, name = "", names = ""] =
-    /kind: StatefulSet\nmetadata: \{ name: (\w+) \}[^]*RAFT_peers, value: "(.*?)"/.exec(pods) ?? []
+    /kind: StatefulSet\nmetadata: \{ name: (\w+) \}[^]*RAFT_PEERS, value: "(.*?)"/.exec(pods) ?? []
   const members = names.split(",").map((member) => member.split("="))
   const ports = yield* freePorts(2 * members.length)
   const here = members.map(([id], index) => `${id}=127.0.0.1:${ports[index]}`).join()
@@ -108,9 +108,9 @@ const onKubernetes = Effect.gen(function*() {
     Effect.gen(function*() {
       assert.deepStrictEqual([id, address], [`${name}-${index}`, `${name}-${index}.${name}:7101`])
       return {
-        RAFT_id: id ?? "",
-        RAFT_peers: here,
-        RAFT_TCP_listen: `127.0.0.1:${ports[index]}`,
+        RAFT_ID: id ?? "",
+        RAFT_PEERS: here,
+        RAFT_TCP_LISTEN: `127.0.0.1:${ports[index]}`,
         JOBS_DATA: yield* temporary,
         JOBS_HOST: "127.0.0.1",
         JOBS_PORT: `${ports[members.length + index]}`
@@ -168,7 +168,7 @@ describe("the deployment files", () => {
       yield* stop(waiting)
       yield* logged(yield* start(empty), /replace OLD/)
       yield* untilReady(second)
-      yield* exec(second, "replace", old, id, first.RAFT_TCP_listen)
+      yield* exec(second, "replace", old, id, first.RAFT_TCP_LISTEN)
       yield* untilReady(empty)
       const { status } = yield* Effect.promise(() => fetch(`http://127.0.0.1:${empty.JOBS_PORT}/jobs/${jobs}`))
       assert.strictEqual(status, 200)
@@ -225,7 +225,7 @@ describe("the deployment files", () => {
       node.signal("SIGTERM")
       assert.strictEqual(yield* Effect.promise(() => node.exited), 0, node.log())
 
-      const other = { ...env, RAFT_id: "n2", RAFT_members: env.RAFT_members.replace("n1", "n2"), LOG_FORMAT: "json" }
+      const other = { ...env, RAFT_ID: "n2", RAFT_MEMBERS: env.RAFT_MEMBERS.replace("n1", "n2"), LOG_FORMAT: "json" }
       const foreign = yield* start(other)
       const code = yield* Effect.promise(() => foreign.exited)
       assert.strictEqual(`${code}`, settingOf("RestartPreventExitStatus"), foreign.log())
