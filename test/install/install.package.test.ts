@@ -60,18 +60,19 @@ const newer = "stores"
 /** The packages whose README examples run with the oldest version of Effect. */
 const older = folders.filter((folder) => folder !== newer)
 
-/** Writes the first example of the root README and of each package's README, each with a free port. */
+/** Writes the first example of the root README and all examples of each package's README, each with a free port. */
 const writePrograms = Effect.fnUntraced(function*(directory: string, packages: ReadonlyArray<string>) {
   const readmes = ["README.md", ...packages.map((folder) => `packages/${folder}/README.md`)]
   const programs = new Map<string, string>()
   for (const readme of readmes) {
-    const program = /^```ts\n(.*?)^```$/ms.exec(readFileSync(join(root, readme), "utf8"))?.[1]
-    if (program === undefined) continue
-    const [port] = yield* freePorts(1)
-    const name = `${readme.replaceAll("/", "-")}.ts`
-    const moved = program.replace(/127\.0\.0\.1:\d+/g, `127.0.0.1:${port}`)
-    writeFileSync(join(directory, name), moved)
-    programs.set(name, moved)
+    const examples = [...readFileSync(join(root, readme), "utf8").matchAll(/^```ts\n(.*?)^```$/gms)]
+    for (const [index, [, program = ""]] of (readme === "README.md" ? examples.slice(0, 1) : examples).entries()) {
+      const [port] = yield* freePorts(1)
+      const name = `${readme.replaceAll("/", "-")}-${index}.ts`
+      const moved = program.replace(/127\.0\.0\.1:\d+/g, `127.0.0.1:${port}`)
+      writeFileSync(join(directory, name), moved)
+      programs.set(name, moved)
+    }
   }
   return programs
 })

@@ -2,6 +2,8 @@
  * Runs three counter nodes in one process, on in-memory storage and an in-memory network.
  *
  * Every node accepts commands, even during the first election. All three converge on the same total.
+ *
+ * The layers are chosen by hand, so that the nodes share one in-memory network. An application uses `RaftNode.layer`.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Context, Effect, Layer, Random, Schedule } from "effect"

@@ -5,7 +5,7 @@
  * that identifies the setting. `setting` reads one value of a given `Kind`, and `check` validates the names under a
  * prefix. `Raft.layerConfig` is built on this module, and you can use it for your own settings.
  *
- * **Example** (Reading a port, and rejecting a typo such as `APP_htpPort`)
+ * **Example** (Reading `APP_HTTP_PORT`, and rejecting a typo such as `APP_HTP_PORT`)
  *
  * ```ts
  * const port = Effect.andThen(

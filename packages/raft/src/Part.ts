@@ -19,7 +19,7 @@ export { PendingReply } from "./internal/primitives/pendingReply.ts"
 export type { Remote, RequestOptions, Response, Served } from "./internal/remote/protocol/partContract.ts"
 
 /**
- * The layer constructor of a part. Pass it to `Replicated.node`, or call it to run the part alone.
+ * The layer constructor of a part. Pass it to `RaftNode.layer`, or call it to run the part alone.
  *
  * @category models
  * @since 0.5.0
@@ -30,12 +30,12 @@ export interface PartLayer<Self, Client = unknown> extends NodeLayer<Self> {
 }
 
 /**
- * Creates a part. It may be anywhere in the list passed to `Replicated.node`, and can be added in a rolling upgrade.
+ * Creates a part. It may be anywhere in the list passed to `RaftNode.layer`, and can be added in a rolling upgrade.
  *
  * ```ts
  * const words = Part.make({ id: "app/Words", provides: Words, open: openWords("data/words.db") })
  *
- * const node = Replicated.node([words, Locks.layer], { id: "n1", bootstrap: { members } })
+ * const node = RaftNode.layer([words, Counter.layer], { directory: "data" })
  * ```
  *
  * @category constructors
