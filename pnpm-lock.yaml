@@ -115,9 +115,6 @@ importers:
       '@effect-raft/sql':
         specifier: workspace:^
         version: link:../../packages/sql
-      '@effect-raft/stores':
-        specifier: workspace:^
-        version: link:../../packages/stores
       '@effect/platform-node':
         specifier: 4.2.1
         version: 4.2.1(effect@4.2.1)(redis@6.3.1(@opentelemetry/api@1.10.0))
@@ -127,6 +124,10 @@ importers:
       effect-raft:
         specifier: workspace:^
         version: link:../../packages/raft
+    devDependencies:
+      '@effect-raft/stores':
+        specifier: workspace:^
+        version: link:../../packages/stores
 
   examples/audit:
     dependencies:
@@ -231,9 +232,9 @@ importers:
 
   examples/orders:
     dependencies:
-      '@effect-raft/storage':
+      '@effect-raft/node':
         specifier: workspace:^
-        version: link:../../packages/storage
+        version: link:../../packages/node
       '@effect-raft/stores':
         specifier: workspace:^
         version: link:../../packages/stores

@@ -14,10 +14,7 @@ export const migrate = Migrator.make({})({
     }),
     "2_background_work": Effect.gen(function*() {
       const sql = yield* SqlClient.SqlClient
-      yield* sql`CREATE TABLE outbox (
-        id INTEGER PRIMARY KEY AUTOINCREMENT, transfer TEXT NOT NULL REFERENCES transfers(id))`
       yield* sql`CREATE TABLE daily_totals (day TEXT PRIMARY KEY, balance REAL NOT NULL)`
-      yield* sql`CREATE TABLE fences (lock TEXT PRIMARY KEY, token INTEGER NOT NULL)`
     })
   })
 })

@@ -9,9 +9,12 @@ import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { programOf } from "../../../test/fixtures/programs.ts"
 import { copyPrograms, unpack } from "../../../test/released/Release.ts"
 
-const program = programOf("accounts")
+export const program = programOf("accounts")
 export const numbers = [1, 2, 3]
 export const token = "secret"
+
+/** The example after the upgrade step of its README. */
+export const upgradedProgram = programOf("upgradedAccounts")
 
 /** A node of 0.4.0, which has only SQL. */
 export const sqlOnlyProgram = () =>
@@ -21,7 +24,9 @@ export const sqlOnlyProgram = () =>
 export const stalledProgram = () => {
   const folder = join(unpack("159a3f6"), "programs/accounts")
   const main = "test/stalledNode.ts"
-  for (const file of [main, "src/Migrations.ts"]) cpSync(join(import.meta.dirname, "..", file), join(folder, file))
+  cpSync(join(import.meta.dirname, "..", main), join(folder, main))
+  // The archive of 0.5.0 lacks this example, whose migrations 0.6.0 left unchanged.
+  cpSync(join(unpack("8246e2f"), "examples/accounts/Migrations.ts"), join(folder, "src/Migrations.ts"))
   return join(folder, main)
 }
 
@@ -52,7 +57,7 @@ export class Cluster {
   }
 
   /** Starts a node of the example, or the program of a released version. */
-  start(number: number, file = program): void {
+  start(number: number, file = program, variables: NodeJS.ProcessEnv = {}): void {
     const id = `n${number}`
     const members = numbers.map((each) => `n${each}=127.0.0.1:${this.#ports[each - 1]}`).join()
     const listen = `127.0.0.1:${this.#ports[number - 1]}`
@@ -60,7 +65,8 @@ export class Cluster {
       stdio: ["ignore", "pipe", "pipe"],
       env: {
         ...process.env,
-        ...(file === program
+        ...variables,
+        ...(file === program || file === upgradedProgram
           ? { RAFT_ID: id, RAFT_MEMBERS: members }
           : { RAFT_id: id, RAFT_members: members, RAFT_TCP_listen: listen }),
         // Docker does not strip the quotes around values in an env file.

@@ -4,14 +4,14 @@ import * as Sql from "@effect-raft/sql"
 import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { type Raft, ReplicatedCron } from "effect-raft"
+import type { Raft } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import * as Accounts from "../src/Accounts.ts"
 import { migrate } from "../src/Migrations.ts"
 import * as Totals from "../src/Totals.ts"
 
 const node = (options: Raft.Options) =>
-  Layer.provideMerge(Totals.layer, RaftNode.layerSimulated([Sql.service(), ReplicatedCron.layer], { migrate })(options))
+  Layer.provideMerge(Totals.layer, RaftNode.layerSimulated([Sql.service()], { migrate })(options))
 
 const recorded = SqlClient.SqlClient.use((sql) => sql`SELECT balance FROM daily_totals ORDER BY day DESC LIMIT 1`)
 

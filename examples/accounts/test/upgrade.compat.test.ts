@@ -4,7 +4,16 @@ import { Effect, Schedule, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { HttpApiClient } from "effect/http-api"
 import { Api } from "../src/Api.ts"
-import { type Cluster, cluster, numbers, sqlOnlyProgram, stalledProgram, until } from "./Cluster.ts"
+import {
+  type Cluster,
+  cluster,
+  numbers,
+  program,
+  sqlOnlyProgram,
+  stalledProgram,
+  until,
+  upgradedProgram
+} from "./Cluster.ts"
 
 const transferOn = (nodes: Cluster) => (number: number, id: string) =>
   Effect.repeat(nodes.request(number, "PUT", `/transfers/${id}`, { from: 1, to: 2, amount: 10 }), {
@@ -23,7 +32,8 @@ it.live(
 
       for (const number of numbers) {
         yield* nodes.end(number, "SIGTERM")
-        nodes.start(number)
+        // The cron job starts once the upgrade is finalized.
+        nodes.start(number, program, { RAFT_FEATURE_LEVEL: "2" })
         yield* nodes.untilReady(number)
         // The old version has already applied this transfer, so it changes nothing.
         yield* transfer(number, "old")
@@ -61,7 +71,7 @@ it.live("sends the receipts that 0.5.0 left in its outbox and its queue", () =>
     yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
     for (const number of numbers) {
       yield* nodes.end(number, "SIGTERM")
-      nodes.start(number)
+      nodes.start(number, upgradedProgram)
       yield* nodes.untilReady(number)
     }
     assert.deepStrictEqual((yield* transferOn(nodes)(1, "new")).body, { id: 1, owner: "Ada", balance: 60 })

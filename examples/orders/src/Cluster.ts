@@ -1,5 +1,5 @@
 /** The stores and runners of Effect Cluster, on localhost. */
-import { FileStorage } from "@effect-raft/storage"
+import { RaftNode } from "@effect-raft/node"
 import * as Stores from "@effect-raft/stores"
 import { TcpTransport } from "@effect-raft/transport"
 import { NodeClusterSocket } from "@effect/platform-node"
@@ -25,10 +25,8 @@ const runnerAt = (number: number) => ({
  * supervisor that restarts it.
  */
 export const layerRunner = (number: number, directory: string) => {
-  const stores = Stores.layer({ id: `n${number}`, bootstrap: { members }, lockExpiration, exitOnFatal: true }).pipe(
-    Layer.provide(FileStorage.layer({ directory })),
-    Layer.provide(TcpTransport.layer({ listen: `127.0.0.1:${basePort + number}` }))
-  )
+  const node = RaftNode.layer(Stores.services, { directory, id: `n${number}`, members })
+  const stores = Layer.provideMerge(Stores.layerStores({ lockExpiration }), node)
   return ClusterWorkflowEngine.layer.pipe(
     Layer.provideMerge(NodeClusterSocket.layer({ storage: "byo", shardingConfig: runnerAt(number) })),
     Layer.provideMerge(stores)
@@ -39,6 +37,6 @@ export const layerRunner = (number: number, directory: string) => {
 export const layerCaller = ClusterWorkflowEngine.layer.pipe(
   Layer.provideMerge(NodeClusterSocket.layer({ storage: "byo", clientOnly: true, shardingConfig: runnerAt(0) })),
   Layer.provideMerge(
-    Stores.layerClient({ members, lockExpiration }).pipe(Layer.provide(TcpTransport.layerClient()))
+    Stores.layerClient({ members, lockExpiration }).pipe(Layer.provide(TcpTransport.layerClientConfig))
   )
 )

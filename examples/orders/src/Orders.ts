@@ -1,7 +1,7 @@
 /** The runners' workload: a workflow per order, a queue of parcels, and a cron job. */
 import * as Stores from "@effect-raft/stores"
 import { Console, Cron, Effect, Layer, Schedule, Schema } from "effect"
-import { ClusterCron } from "effect/cluster"
+import { QueueWorker, ReplicatedCron } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { Activity, DurableClock, Workflow } from "effect/workflow"
 
@@ -31,16 +31,9 @@ const orders = Order.toLayer(Effect.fnUntraced(function*({ id }) {
 }))
 
 /** Sends parcels one at a time. If a runner dies, its parcel goes to another runner. */
-const sending = Layer.effectDiscard(Effect.gen(function*() {
-  const parcels = yield* Parcels
-  yield* parcels.take((id) => Console.log(`sends ${id}`)).pipe(
-    Effect.catchCause((cause) => Effect.andThen(Effect.logWarning(cause), Effect.sleep("1 second"))),
-    Effect.forever,
-    Effect.forkScoped
-  )
-}))
+const sending = QueueWorker.make({ queue: Parcels, execute: (id) => Console.log(`sends ${id}`) })
 
-const report = ClusterCron.make({
+const report = ReplicatedCron.make({
   name: "report",
   cron: Cron.parseUnsafe("*/10 * * * * *"),
   execute: Console.log("writes the report of the last 10 seconds")

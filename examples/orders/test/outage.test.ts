@@ -1,4 +1,5 @@
 /** Tests orders while the queue is unavailable, as it is without a leader or after a fatal error. */
+import { RaftNode } from "@effect-raft/node"
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Layer } from "effect"
@@ -28,7 +29,7 @@ const runner = (millis: number, takes: Array<number> = []) => {
   )
   return Effect.provide(Orders.layer.pipe(
     Layer.provideMerge(ClusterWorkflowEngine.layer),
-    Layer.provide([TestRunner.layer, Layer.provide(queues, PersistedQueue.layerStoreMemory)]),
+    Layer.provide([RaftNode.layerMemory([]), TestRunner.layer, Layer.provide(queues, PersistedQueue.layerStoreMemory)]),
     Layer.provideMerge(RunningClock.layer)
   ))
 }

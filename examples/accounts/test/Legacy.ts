@@ -1,10 +1,13 @@
-/** Sends the receipts that version 0.5.0 left in its outbox and its queue. A new application needs none of this. */
+/**
+ * Hosts the stores that the example ran in 0.5.0 and 0.6.0, and sends the receipts that 0.5.0 left in its outbox and
+ * its queue. A new application needs none of this.
+ */
 import * as Stores from "@effect-raft/stores"
 import { Effect, Layer, Schedule, Stream } from "effect"
 import { Locks, ReplicatedCron } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
-import * as Receipts from "./Receipts.ts"
+import * as Receipts from "../src/Receipts.ts"
 
 /** Until it is finalized, a cluster of 0.5.0 runs cron only if cron is listed. */
 export const services = [Locks.layer, ...Stores.services, ReplicatedCron.layer] as const
