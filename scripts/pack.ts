@@ -5,8 +5,8 @@
 import { execFileSync } from "node:child_process"
 import { globSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { bundlePackage } from "./packaging/bundlePackage.ts"
-import { copyPackage, folders } from "./packaging/packages.ts"
+import { assemblePackage } from "./packaging/assemblePackage.ts"
+import { folders } from "./packaging/packages.ts"
 
 const run = (command: string, ...args: ReadonlyArray<string>) =>
   execFileSync(command, args, { stdio: "inherit", shell: process.platform === "win32" })
@@ -15,9 +15,6 @@ for (const tarball of globSync("dist/*.tgz")) rmSync(tarball)
 console.log("Compiling the packages, which takes about a minute the first time …")
 run("tsc", "-b", ...folders.map((folder) => join("packages", folder)))
 console.log("Packing them …")
-for (const folder of folders) {
-  copyPackage(join("packages", folder), join("dist", folder))
-  await bundlePackage(join("packages", folder), join("dist", folder))
-}
+for (const folder of folders) await assemblePackage(folder)
 run("npm", "pack", "--silent", "--pack-destination", "dist", ...folders.map((folder) => `./dist/${folder}`))
 console.log(`\nInstall them in your project:\n  npm install effect @effect/platform-node ${resolve("dist")}/*.tgz`)

@@ -6,8 +6,8 @@
  */
 import { execFileSync } from "node:child_process"
 import { join, resolve } from "node:path"
-import { bundlePackage } from "./packaging/bundlePackage.ts"
-import { copyPackage, folders, linkPackage, linkStableDrizzle, manifestOf } from "./packaging/packages.ts"
+import { assemblePackage } from "./packaging/assemblePackage.ts"
+import { folders, linkPackage, linkStableDrizzle, manifestOf } from "./packaging/packages.ts"
 
 const run = (command: string, ...args: ReadonlyArray<string>) =>
   execFileSync(command, args, { stdio: "inherit", shell: process.platform === "win32" })
@@ -18,8 +18,5 @@ else {
   for (const source of sources) linkPackage(".", manifestOf(source).name, resolve(source))
   linkStableDrizzle("packages/sql")
   run("tsc", "-b", ...sources)
-  for (const folder of folders) {
-    copyPackage(join("packages", folder), join("dist", folder))
-    await bundlePackage(join("packages", folder), join("dist", folder))
-  }
+  for (const folder of folders) await assemblePackage(folder)
 }

@@ -40,7 +40,7 @@ const published = (manifest: Manifest): Manifest => {
     exports: manifest.exports && toBuild(manifest.exports),
     bin: manifest.bin && toBuild(manifest.bin),
     // The copy contains only these folders. With longer patterns, npm takes minutes to match the files.
-    files: ["src", "dist", "bundle"],
+    files: ["src", "dist", "bundle", "manual"],
     devDependencies: undefined,
     publishConfig: { access: "public", provenance: true }
   }
@@ -70,9 +70,8 @@ export const copyPackage = (source: string, target: string): void => {
       if (existsSync(join(source, built))) cpSync(join(source, built), join(target, built))
     }
   }
-  for (const name of ["README.md", "../../LICENSE"]) {
-    if (existsSync(join(source, name))) cpSync(join(source, name), join(target, name.replace("../../", "")))
-  }
+  const license = join(source, "../../LICENSE")
+  if (existsSync(license)) cpSync(license, join(target, "LICENSE"))
   appendCommit(source, target)
   writeFileSync(join(target, "package.json"), `${JSON.stringify(published(manifestOf(source)), undefined, 2)}\n`)
 }

@@ -78,6 +78,10 @@ const writePrograms = Effect.fnUntraced(function*(directory: string, packages: R
 })
 
 const work = Effect.fnUntraced(function*(directory: string, packages: ReadonlyArray<string>) {
+  const core = join(directory, "node_modules/effect-raft")
+  const links = readFileSync(join(core, "README.md"), "utf8").match(/(?<=\]\()(?!https:)[^)#]+/g) ?? []
+  assert.isNotEmpty(links)
+  assert.deepStrictEqual(links.filter((link) => !existsSync(join(core, link))), [])
   const programs = yield* writePrograms(directory, packages)
   const compilerOptions = { strict: true, module: "NodeNext", target: "ES2024", types: ["node"], noEmit: true }
   writeFileSync(join(directory, "tsconfig.json"), JSON.stringify({ compilerOptions }))
