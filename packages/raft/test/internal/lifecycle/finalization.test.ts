@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Logger } from "effect"
 import { MemoryStorage, Operator, RaftConfig } from "effect-raft"
-import { Transport } from "effect-raft/Transport"
+import { type Envelope, Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import * as TestNodes from "../../clusters/TestNodes.ts"
 import { asLevel1 } from "../../fixtures/OlderPeers.ts"
@@ -153,6 +153,36 @@ describe("an upgraded cluster", () => {
       yield* nodes.restart("n3")
       assert.deepStrictEqual(yield* nodes.levels, [1, 1])
       yield* nodes.restart("n2")
+      assert.deepStrictEqual(yield* nodes.levels, [2, 2, 2])
+    }))
+
+  it.effect("with the setting, still finalizes after a request has failed", () =>
+    Effect.gen(function*() {
+      let [featureLevel, dropsLevel2] = [1, true]
+      const isLevel2 = ({ message }: Envelope) =>
+        message._tag === "AppendEntries" && message.memberships.some(({ membership }) => membership.format === 2)
+      const nodes = yield* start([], {
+        configOf: () => ({ featureLevel, requestTimeout: 2000 }),
+        transport: (_id, _, { join }) => ({
+          join: (self, receive) =>
+            join(self, (envelope, ...rest) => {
+              if (!dropsLevel2 || !isLevel2(envelope)) receive(envelope, ...rest)
+            })
+        })
+      })
+      const leadWithN1 = Effect.flatMap(
+        nodes.awaitLeader,
+        ({ raft }) => Effect.flatten(TestNodes.result(raft.transfer("n1")))
+      )
+      featureLevel = 2
+      yield* Effect.andThen(nodes.restart("n1"), leadWithN1)
+      const error = yield* yield* TestNodes.result(Effect.flip(nodes.operator.node("n1").finalize!))
+      assert.strictEqual(error._tag, "Unknown")
+      // Another leader replaces the uncommitted entry, so n1 must append the level again.
+      for (const id of ["n2", "n3"]) yield* nodes.network.cut("n1", id)
+      yield* TestClock.adjust(5000)
+      dropsLevel2 = false
+      yield* Effect.all([nodes.network.heal, TestClock.adjust(2000), leadWithN1])
       assert.deepStrictEqual(yield* nodes.levels, [2, 2, 2])
     }))
 

@@ -131,6 +131,38 @@ describe.each([
       assert.deepStrictEqual(yield* contentsOf(directory), ["state 1, 1@1", "state 2, state 3, 3@1"])
     }))
 
+  it.live("does not join entries that a leader has replaced to the live log", () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const first = yield* start(directory)
+      yield* Effect.all([first.storage.write([entry(1), entry(2)]), first.take(2), first.stop])
+      const { storage, take } = yield* start(directory, false)
+      yield* Effect.andThen(storage.write([{ ...entry(2, 2), truncateAfter: 1 }, entry(3, 2)]), take(2))
+      yield* storage.write([compaction(2, 2)])
+      assert.strictEqual((yield* contentsOf(directory)).at(-1), "state 2, 3@2")
+    }))
+
+  it.live("fsyncs a file before its rename, and the directory afterwards", () =>
+    Effect.gen(function*() {
+      const [directory, real] = [yield* temporaryDirectory, yield* Disk]
+      const calls: Array<string> = []
+      const record = (call: string, path: string) =>
+        Effect.sync(() => path.startsWith(join(directory, name)) && calls.push(call))
+      const disk: Disk = {
+        ...real,
+        open: (path, mode) =>
+          Effect.map(real.open(path, mode), (file) => ({
+            ...file,
+            write: (buffers, position) => Effect.tap(file.write(buffers, position), record("write", path)),
+            sync: Effect.tap(file.sync, record("sync", path))
+          })),
+        rename: (from, to) => Effect.tap(real.rename(from, to), record("rename", to)),
+        syncDirectory: (path) => Effect.tap(real.syncDirectory(path), record("syncDirectory", path))
+      }
+      yield* (yield* Effect.provideService(start(directory), Disk, disk)).advance(1)
+      assert.include(calls.join(), "write,sync,rename,syncDirectory")
+    }))
+
   it.live("does not write through a leftover draft that is a link to another file", () =>
     Effect.gen(function*() {
       const [directory, other] = [yield* temporaryDirectory, join(yield* temporaryDirectory, "other")]

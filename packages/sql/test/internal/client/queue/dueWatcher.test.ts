@@ -1,0 +1,45 @@
+import { RaftNode } from "@effect-raft/node"
+import * as Sql from "@effect-raft/sql"
+import * as SqlQueue from "@effect-raft/sql/SqlQueue"
+import { RunningClock } from "@effect-raft/testing"
+import { assert, it } from "@effect/vitest"
+import { Clock, Effect, identity, Layer, Logger, Schema } from "effect"
+import * as Work from "effect-raft/shared/Work"
+import { PersistedQueue } from "effect/persistence"
+import { SqlClient } from "effect/sql"
+import { Dispatcher, retryDelay } from "../../../../src/internal/client/queue/dispatcher.ts"
+import { DueWatcher } from "../../../../src/internal/client/queue/dueWatcher.ts"
+import { JobTable } from "../../../../src/internal/client/queue/jobTable.ts"
+
+const node = SqlQueue.layer().pipe(
+  Layer.provideMerge(RaftNode.layerMemory([Sql.service()])),
+  Layer.provideMerge(RunningClock.layer)
+)
+
+const pollInterval = 60_000
+
+it.effect("a failed query for due jobs is repeated after the retry delay, with one warning", () =>
+  Effect.gen(function*() {
+    const [sql, isolation, queue] = [yield* SqlClient.SqlClient, yield* Work.currentIsolation, "jobs"]
+    yield* (yield* PersistedQueue.make({ name: queue, schema: Schema.Int })).offer(7)
+    const tableOf = (name: string) => new JobTable(sql, name, pollInterval)
+    const table = tableOf("effect_queue")
+    const queriedAt: Array<number> = []
+    table.dueOf = (queues) =>
+      Effect.flatMap(
+        Clock.currentTimeMillis,
+        (now) => tableOf(queriedAt.push(now) <= 2 ? "missing" : "effect_queue").dueOf(queues)
+      )
+    const watcher = new DueWatcher(table, pollInterval)
+    const release = () => Effect.void
+    const dispatcher = new Dispatcher({ isolation, pollInterval, queue, release, requestDue: watcher.request, table })
+    watcher.dispatchers.set(queue, dispatcher)
+    const lines: Array<string> = []
+    const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+    yield* Effect.forkChild(Effect.provide(Effect.raceFirst(watcher.run(), dispatcher.run()), logger))
+
+    const { job } = yield* Effect.timeout(dispatcher.take(identity), 10 * retryDelay)
+    assert.strictEqual(job.element, "7")
+    assert.isAtLeast(queriedAt[2]! - queriedAt[0]!, 2 * retryDelay)
+    assert.deepStrictEqual(lines, ["SqlQueue cannot take jobs, and keeps trying"])
+  }).pipe(Effect.provide(node)))
