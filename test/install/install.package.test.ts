@@ -7,13 +7,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFile } from "node:child_process"
-import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { promisify } from "node:util"
 import { folders } from "../../scripts/packaging/packages.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { withoutBusyWarnings } from "../fixtures/printed.ts"
+import { copyWorkingTree } from "../fixtures/workingTree.ts"
 import { root, tsc } from "../released/Release.ts"
 import { tarballs } from "../stacks/Tarballs.ts"
 import { runAccounts } from "./accounts.ts"
@@ -95,10 +96,7 @@ const work = Effect.fnUntraced(function*(directory: string, packages: ReadonlyAr
 /** A repository with one commit: the working tree without ignored files, which is what a clone would contain. */
 const repositoryOfWorkingTree = Effect.gen(function*() {
   const repository = yield* project
-  const files = yield* run(root, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
-  for (const file of files.split("\0")) {
-    if (file !== "" && existsSync(join(root, file))) cpSync(join(root, file), join(repository, file))
-  }
+  copyWorkingTree(repository)
   yield* run(repository, "git", "init", "--quiet")
   yield* run(repository, "git", "add", "--all")
   yield* run(repository, "git", "-c", "user.name=t", "-c", "user.email=t@t", "commit", "--quiet", "-m", "sources")

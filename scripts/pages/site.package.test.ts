@@ -1,0 +1,41 @@
+/** Builds the site in a copy of the project, because the build writes into `docs`, which other tests read. */
+import { assert, it } from "@effect/vitest"
+import { execFile } from "node:child_process"
+import { cpSync, existsSync, globSync, mkdtempSync, rmSync, symlinkSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { copyWorkingTree } from "../../test/fixtures/workingTree.ts"
+
+const root = join(import.meta.dirname, "../..")
+
+const env = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_ENV|NODE_OPTIONS|npm_)/.test(name))
+)
+
+/** Runs npm at a low priority, so that it leaves the CPU to concurrent tests that have deadlines. */
+const npm = (cwd: string, ...args: ReadonlyArray<string>): Promise<void> =>
+  new Promise((resolve, reject) => {
+    execFile("nice", ["npm", ...args], { cwd, env }, (error, stdout) => {
+      if (error === null) resolve()
+      else reject(new Error(`${error.message}\n${stdout}`))
+    })
+  })
+
+it("the site builds without a dead link or an undocumented export", async ({ onTestFinished }) => {
+  const copy = mkdtempSync(join(tmpdir(), "site-"))
+  onTestFinished(() => rmSync(copy, { recursive: true, force: true }))
+  copyWorkingTree(copy)
+  symlinkSync(join(root, "node_modules"), join(copy, "node_modules"))
+  // These folders hold relative links, so the copied packages import each other.
+  for (const folder of globSync("packages/*/node_modules", { cwd: root })) {
+    cpSync(join(root, folder), join(copy, folder), { recursive: true, verbatimSymlinks: true })
+  }
+  const site = join(copy, "site")
+
+  await npm(site, "ci", "--no-audit", "--no-fund", "--prefer-offline")
+  await npm(site, "run", "build")
+
+  for (const page of ["guide/index", "api/index", "changelog"]) {
+    assert.isTrue(existsSync(join(site, ".vitepress/dist", `${page}.html`)), page)
+  }
+}, 1_800_000)
