@@ -42,8 +42,8 @@ export default defineConfig({
     maxWorkers: availableParallelism() + (isUnitRun ? 0 : 1),
     silent: "passed-only",
     // These timeouts only catch hangs, and allow for a slow or busy machine.
-    testTimeout: isSeeded ? 1_800_000 : 300_000,
-    hookTimeout: isSeeded ? 1_800_000 : 60_000,
+    testTimeout: isSeeded ? 1_800_000 : 600_000,
+    hookTimeout: isSeeded ? 1_800_000 : 300_000,
     env: {
       // Tests start hundreds of Node.js processes from mostly the same sources. The cache halves their startup time.
       NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/node", import.meta.url)),
