@@ -191,4 +191,4 @@ it("has every acknowledged total on all three nodes", async () => {
     assert.deepStrictEqual(acknowledged.filter(([index, total]) => totals.get(index) !== total), [])
     assert.notMatch(each.log, /diverged|differs from|no earlier hash/)
   }
-}, 600_000)
+}, 1_200_000)

@@ -167,6 +167,5 @@ it.live(
         assert.strictEqual(yield* fourth.run("take"), "b")
         yield* restoresBackup(fourth, members)
       }).pipe(Effect.provide(client))
-    }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))),
-  600_000
+    }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
 )

@@ -194,6 +194,5 @@ it.live(
         yield* corruptMember(cli, load, follower)
         yield* exportAll(cli, load, follower.settings.id)
       }).pipe(Effect.provide(client))
-    }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))),
-  280_000
+    }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
 )

@@ -29,6 +29,5 @@ it.live.each(["0.6.0", "this version"])(
       assert.deepStrictEqual(yield* run(one, "list"), both)
       yield* run(one, "clear")
       assert.deepStrictEqual(yield* run(other, "list"), [])
-    }),
-  180_000
+    })
 )

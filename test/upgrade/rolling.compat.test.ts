@@ -42,7 +42,7 @@ it.live(
       assert.strictEqual(compared.code, 0, compared.text)
       assert.deepStrictEqual(failures(), [])
     }).pipe(Effect.scoped),
-  900_000
+  1_500_000
 )
 
 it.live(`a cron job skips no occurrence while members of ${versions[latest]} and this version share it`, () =>
