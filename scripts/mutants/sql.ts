@@ -4,8 +4,8 @@ import type { Row } from "./Mutant.ts"
 export const sql: ReadonlyArray<Row> = [
   {
     name: "transaction-is-not-validated",
-    file: "sql/executor.ts",
-    find: "return isUnchanged || this.#digest(step, outcome) === step.resultDigest",
+    file: "sql/commandRunner.ts",
+    find: "return isUnchanged || this.digest(step, outcome) === step.resultDigest",
     replace: "return isUnchanged || step.resultDigest !== undefined",
     removes: "validates a transaction's reads at its position in the log",
     test: "packages/sql/test/internal/sqlite/database/executor.reuse.test.ts"
@@ -21,7 +21,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "late-foreign-key-fails-other-commands",
     file: "sql/executor.ts",
-    find: "this.#defersWork || isInTransition",
+    find: "this.#runner.defersWork || isInTransition",
     replace: "isInTransition",
     removes: "commits the SQLite transaction after each command if foreign keys are deferred",
     test: "packages/sql/test/internal/sqlite/database/database.workloads.search.test.ts"
@@ -180,7 +180,7 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "changed-rows-are-not-hashed",
-    file: "sql/executor.ts",
+    file: "sql/commandRunner.ts",
     find: "    this.outcomes.afterStatement(request, outcome)\n",
     replace: "",
     removes: "notices that a statement changed another number of rows on one member",

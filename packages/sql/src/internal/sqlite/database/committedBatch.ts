@@ -4,7 +4,7 @@ import { decode } from "../../statements/protocol/commandCodec.ts"
 import { pack, type PackedCommands, unpack } from "../../statements/protocol/packedCommands.ts"
 import type { LogCommand, Reply } from "../../statements/protocol/statement.ts"
 import type { Sampled } from "./appliedIndex.ts"
-import type { Entry } from "./executor.ts"
+import type { Entry } from "./commandRunner.ts"
 
 /** A batch of committed commands. */
 export interface Batch extends PackedCommands {

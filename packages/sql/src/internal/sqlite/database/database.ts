@@ -30,8 +30,10 @@ import type { VersionRecord } from "../versions/versionRecord.ts"
 import { secondOf } from "./appliedIndex.ts"
 import { changesSchema } from "./batching.ts"
 import { allNames } from "./catalog.ts"
+import type { Entry } from "./commandRunner.ts"
 import { type Applied, type Batch, decodeBatch } from "./committedBatch.ts"
-import type { Denied, Entry, Executor } from "./executor.ts"
+import type { Executor } from "./executor.ts"
+import type { Denied } from "./optimisticRunner.ts"
 import { ReplyBudget } from "./replyBudget.ts"
 import { StoredDatabase } from "./storedDatabase.ts"
 import { type TableSources, tableSources } from "./tableSources.ts"
@@ -190,10 +192,10 @@ export class Database extends StoredDatabase {
     if (!earlier.every((each) => each !== undefined)) return { conflict: predecessorFailed }
     try {
       transaction.predecessors = earlier.filter(({ isApplied }) => !isApplied)
-      const executed = this.executor.execute(transaction, request)
+      const executed = this.executor.optimistic.execute(transaction, request)
       transaction.predecessors = []
       if ("rejection" in executed) return executed
-      if (predecessors?.areHidden === true) this.executor.resume(transaction)
+      if (predecessors?.areHidden === true) this.executor.optimistic.resume(transaction)
       return { ...executed, base: transaction.readsInternals ? 0 : transaction.base }
     } catch (error) {
       transaction.predecessors = []
@@ -208,7 +210,7 @@ export class Database extends StoredDatabase {
 
   #validate(transaction: OpenTransaction): { readonly conflict: string } | undefined {
     try {
-      this.executor.resume(transaction)
+      this.executor.optimistic.resume(transaction)
       return undefined
     } catch (error) {
       return conflictOf(error)

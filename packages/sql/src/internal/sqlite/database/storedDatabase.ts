@@ -24,7 +24,7 @@ export interface SetAside {
 /** Hooks and limits that keep a statement from stopping the node. */
 export interface Supervision {
   readonly onEntry?: (index: number) => void
-  /** See `Executor.onStatement`. */
+  /** See `OptimisticRunner.onStatement`. */
   readonly onStatement?: (isReplay: boolean) => void
   /** Overrides the limit of `ReplyBudget`. */
   readonly maxReplyBytes?: number
@@ -285,7 +285,7 @@ export class StoredDatabase {
     if (this.#opened !== undefined) return this.#opened
     const database = this.store.open()
     const executor = new Executor(database, this.supervision.now, this.supervision.sqlite)
-    executor.onStatement = this.supervision.onStatement
+    executor.optimistic.onStatement = this.supervision.onStatement
     return this.#opened = { database, executor }
   }
 

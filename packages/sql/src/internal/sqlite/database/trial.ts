@@ -8,7 +8,8 @@ import { rejectionAt } from "../../statements/protocol/statementLabel.ts"
 import { computesKeys } from "../semantics/autoincrement.ts"
 import { bytecodeOf, hasBoundedPlan } from "./connection/boundedPlan.ts"
 import { hasBoundedValues } from "./connection/boundedValues.ts"
-import type { Denied, Executor } from "./executor.ts"
+import type { Executor } from "./executor.ts"
+import type { Denied } from "./optimisticRunner.ts"
 
 /** A statement whose trial takes at least this many nanoseconds gets a trial on every call. */
 const maxProvenNanos = 100_000_000n
@@ -27,7 +28,7 @@ export const runTrial = (
   try {
     for (const step of steps) {
       const start = process.hrtime.bigint()
-      const executed = executor.execute(transaction, step)
+      const executed = executor.optimistic.execute(transaction, step)
       if ("rejection" in executed) return { rejection: rejectionAt(step, executed.rejection) }
       const { hasEnded, outcome, resultDigest } = executed
       // Stop at the first failure, as the logged command would.

@@ -155,7 +155,7 @@ it("a constraint error does not make its transaction replay", () => {
   const executor = new Executor(database)
   const transaction = new OpenTransaction({ steps: [], base: 0, ignoresForeignKeys: false })
   for (const value of ["counted()", "2", "3"]) {
-    executor.execute(transaction, request(`INSERT INTO blocks VALUES (1, ${value})`))
+    executor.optimistic.execute(transaction, request(`INSERT INTO blocks VALUES (1, ${value})`))
   }
   assert.strictEqual(calls, 1)
 })
