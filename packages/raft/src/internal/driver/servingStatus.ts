@@ -1,7 +1,7 @@
 /**
  * The serving status: whether this node may serve its state, and why not. It is derived from conditions that overlap.
- * The first condition that holds names the status, and each rule comes from the first that sets it. A blocked node, for
- * example, serves stale reads, but not while it is also quarantined.
+ * Each rule comes from the first condition that holds and sets it. A blocked node, for example, serves stale reads, but
+ * not while it is also quarantined.
  */
 import * as Record from "effect/Record"
 import type { Busy } from "../../RaftError.ts"
@@ -45,7 +45,6 @@ const table = {
 } satisfies Record<string, Partial<Rules>>
 
 export interface ServingStatus extends Rules {
-  readonly _tag: keyof typeof table | "Serving"
   /** Why the node is blocked, as `explain` and the log report it. */
   readonly reason: string | undefined
 }
@@ -80,7 +79,7 @@ const statusOf = (bits: number, reason: string | undefined): ServingStatus => {
   const rules = holding.reduceRight<Rules>((later, tag) => Object.assign(later, table[tag]), { ...serving })
   // A blocked node does not verify its handlers, so nothing would release the replies.
   const replies = rules.isBlocked && rules.replies === "Hold" ? "Discard" : rules.replies
-  return { ...rules, replies, _tag: holding[0] ?? "Serving", reason }
+  return { ...rules, replies, reason }
 }
 
 /** Returns a getter for the current status. It runs for every batch, so it builds a status only after a change. */

@@ -227,7 +227,8 @@ describe("a state machine that waits for a newer version", () => {
       sessionTable.restore({ version: 1, now: 0, agreed: ["leases"], sessions: [] })
       applier.applyUpTo(3)
       applier.start()
-      assert.deepStrictEqual([done, applier.applied, applier.guard.status()._tag], [[], 0, "Blocked"])
+      assert.deepStrictEqual([done, applier.applied], [[], 0])
+      assert.include(applier.guard.status(), { isBlocked: true, reads: "Serve" })
     }))
 
   it.effect("blocks immediately after restoring a snapshot with a capability that it lacks, and is not snapshotted", () =>
@@ -235,7 +236,7 @@ describe("a state machine that waits for a newer version", () => {
       const { applier, saved } = yield* make(0, { agreed: ["leases"] })
       applier.restore({ _tag: "RestoreSnapshot", snapshot: snapshotAt(9), after: 0 })
       applier.start()
-      assert.strictEqual(applier.guard.status()._tag, "Blocked")
+      assert.include(applier.guard.status(), { isBlocked: true, reads: "Serve" })
       assert.match(applier.warnings.join(), /the cluster has enabled leases, which this version does not support/)
       assert.match(`${yield* saved}`, /blocked until the node runs another version/)
     }))

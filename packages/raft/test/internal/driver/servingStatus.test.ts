@@ -35,28 +35,6 @@ const combinations = ([undefined, "Blocked", "Damaged", "Diverged"] as const).fl
   )
 )
 
-it("is named after the first condition that holds", () => {
-  const facts = { ...healthy }
-  const status = trackStatus(facts)
-  const steps: Record<string, Partial<Facts>> = {
-    Serving: {},
-    Unchecked: { replay: unchecked },
-    Replaying: { replay: replaying },
-    Unverified: { replay: unverified },
-    Fetching: { fetch: fetching },
-    Skipping: { fetch: skipping },
-    Rechecking: { quarantine: rechecking },
-    Quarantined: { quarantine: quarantined },
-    Blocked: { fetch: { ...skipping, isBlocked: true } },
-    Damaged: { halt: "Damaged" },
-    Diverged: { halt: "Diverged" }
-  }
-  for (const [tag, change] of Object.entries(steps)) {
-    Object.assign(facts, change)
-    assert.strictEqual(status()._tag, tag)
-  }
-})
-
 it("keeps the restrictions of every condition, in every combination", () => {
   for (const facts of combinations) {
     const { fetch = noFetch, halt, quarantine, replay = checked } = facts
@@ -84,5 +62,5 @@ it("is the same object until a condition or the reason changes", () => {
   facts.haltReason = "no command Double"
   assert.strictEqual(status().reason, "no command Double")
   Object.assign(facts, healthy)
-  assert.include(status(), { _tag: "Serving", reads: "Serve", reason: undefined })
+  assert.include(status(), { isBlocked: false, reads: "Serve", reason: undefined })
 })
