@@ -57,7 +57,7 @@ const scenarios: ReadonlyArray<Scenario> = [
   { workload: "service", signal: "SIGSTOP", rows: [[frozen, "write", Math.min]] }
 ]
 
-const faultsOf = ({ isQuick }: Options): number => isQuick ? 3 : 15
+const faultsOf = ({ isQuick }: Options): number => isQuick ? 3 : 5
 
 const now = () => performance.timeOrigin + performance.now()
 
@@ -108,8 +108,8 @@ export const failover: Table = {
   conditions: (options) =>
     `Three processes on loopback TCP with default settings: the election timeout is ${electionTimeout} to `
     + `${2 * electionTimeout} ms. Each caller waits 10 ms between calls. The leader is killed (SIGKILL) or frozen `
-    + `(SIGSTOP) ${faultsOf(options)} times per row, and rejoins before the next fault. A result is the time until a `
-    + `call that began after the fault has succeeded.`,
-  rounds: { full: 1, quick: 1 },
+    + `(SIGSTOP) ${faultsOf(options)} times per row and round, and rejoins before the next fault. A result is the `
+    + `time until a call that began after the fault has succeeded.`,
+  rounds: { full: 3, quick: 1 },
   contestants: [{ name: ours, settings: "`RaftNode`, all defaults, invariants on", measure }]
 }

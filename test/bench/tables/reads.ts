@@ -35,7 +35,7 @@ export const reads: Table = {
     + `measured for ${lengthOf(options)} ms after a warm-up of a quarter of that, and after three unmeasured passes. `
     + `Writes, shown for comparison, are 16 B and fsynced by a quorum. `
     + `A query returns a number.`,
-  rounds: { full: 5, quick: 1 },
+  rounds: { full: 3, quick: 1 },
   flags: { clients: "256" },
   contestants: [{ name: ours, settings: "`RaftNode`, all defaults, invariants on", measure }]
 }

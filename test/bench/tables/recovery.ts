@@ -46,7 +46,7 @@ export const recovery: Table = {
   title: "Opening a long log",
   conditions: (options) =>
     `${sizeOf(options)} MiB of 256 B entries, 64 per write, in the page cache. Each run is a separate process.`,
-  rounds: { full: 5, quick: 2 },
+  rounds: { full: 3, quick: 2 },
   flags: { size: "1024" },
   contestants: [{ name: ours, settings: "`FileStorage` with its defaults", measure: measure("open") }, plain]
 }

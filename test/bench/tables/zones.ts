@@ -37,6 +37,6 @@ export const zones: Table = {
     + `"attempts" is how often a body runs per commit. A single caller is on the leader, and several are spread over `
     + `the nodes. Jobs wait in a \`PersistedQueue\` and take 10 ms on a follower. A result covers ${callsOf(options)} `
     + `calls per caller, which are checked for lost and doubled work.`,
-  rounds: { full: 1, quick: 1 },
+  rounds: { full: 3, quick: 1 },
   contestants: [{ name: ours, settings: "`RaftNode` in memory, with SQL or the stores, all defaults", measure }]
 }
