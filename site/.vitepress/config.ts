@@ -49,6 +49,20 @@ const rewriteLinks = (markdown: MarkdownRenderer): void => {
   })
 }
 
+/** The highlighted code blocks. VitePress renders each page a second time for its search index. */
+const highlighted = new Map<string, string>()
+
+const cacheHighlighting = ({ options }: MarkdownRenderer): void => {
+  const { highlight } = options
+  if (!highlight) return
+  options.highlight = (...block) => {
+    const key = JSON.stringify(block)
+    const html = highlighted.get(key) ?? highlight(...block)
+    highlighted.set(key, html)
+    return html
+  }
+}
+
 /** A heading's anchor as on GitHub, so that one link works in both places. */
 const slugify = (heading: string): string =>
   heading.toLowerCase().replaceAll(/[^\p{L}\p{N}_\- ]/gu, "").replaceAll(" ", "-")
@@ -69,7 +83,7 @@ export default defineConfig({
     // The pages are outside this folder, so they cannot resolve packages in its node_modules.
     resolve: { alias: [{ find: /^vue(\/server-renderer)?$/, replacement: `${pathOf("../node_modules")}/vue$1` }] }
   },
-  markdown: { config: rewriteLinks, anchor: { slugify } },
+  markdown: { preConfig: cacheHighlighting, config: rewriteLinks, anchor: { slugify } },
   themeConfig: {
     search: {
       provider: "local",
