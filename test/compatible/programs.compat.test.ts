@@ -57,9 +57,12 @@ const changedOutput = new Map([
 const printed = (program: string): string =>
   [...program.matchAll(/^\/\/ prints: (.*)$/gm)].map(([, line = ""]) => `${changedOutput.get(line) ?? line}\n`).join("")
 
-const current = globSync("docs/guide/*.md", { cwd: root }).map((page) => readFileSync(join(root, page), "utf8")).join(
-  ""
-)
+/** Removes the lines that are only a comment, apart from documented output. A reworded comment needs no second run. */
+const codeOf = (text: string): string => text.replace(/^ *(?:\/\/(?! prints:).*|\/\*\*.*\*\/)\n/gm, "")
+
+const current = globSync("docs/guide/*.md", { cwd: root })
+  .map((page) => codeOf(readFileSync(join(root, page), "utf8")))
+  .join("")
 
 await installBundled(work)
 for (const release of releases) {
@@ -79,8 +82,8 @@ const programs = releases.flatMap((release) =>
   readdirSync(join(work, release, "guide"))
     .map((name) => ({ name: `${release}-${basename(name, ".ts")}`, file: join(work, release, "guide", name) }))
     .map((program) => ({ ...program, text: readFileSync(program.file, "utf8") }))
-    .filter(({ text }) => !current.includes(text))
-).filter(({ text }, index, all) => all.findIndex((other) => other.text === text) === index)
+    .filter(({ text }) => !current.includes(codeOf(text)))
+).filter(({ text }, index, all) => all.findIndex((other) => codeOf(other.text) === codeOf(text)) === index)
 
 it("the examples and snippets of all released versions compile", () => {
   // Some snippets run in a browser.
