@@ -3,7 +3,7 @@
  *
  *     pnpm test                  the static checks and the unit tier
  *     pnpm test --tier search    one tier
- *     pnpm test --tier others    every tier but unit
+ *     pnpm test --tier others    the types of tests, examples and scripts, and every tier but unit
  *     pnpm test --tier all       the static checks and every tier
  *     pnpm test election         the matching files of any tier; all arguments are passed to Vitest
  *
@@ -11,6 +11,7 @@
  */
 import { spawn, spawnSync } from "node:child_process"
 import { mkdirSync, readFileSync, rmSync } from "node:fs"
+import { folders } from "./packaging/packages.ts"
 import {
   failUnexpectedSkip,
   isFailure,
@@ -22,13 +23,26 @@ import {
 } from "./runners/tally.ts"
 import { tiers } from "./runners/tiers.ts"
 
-const gates: ReadonlyArray<readonly [name: string, command: string, ...args: ReadonlyArray<string>]> = [
+type Gate = readonly [name: string, command: string, ...args: ReadonlyArray<string>]
+
+const conventions: ReadonlyArray<Gate> = [
   ["format", "dprint", "check"],
   ["lint", "oxlint", "--deny-warnings"],
   ["layers", "node", "scripts/layers.ts"],
-  ["tidy", "node", "scripts/tidy.ts"],
-  ["types", "tsc", "-b"]
+  ["tidy", "node", "scripts/tidy.ts"]
 ]
+
+const packageTypes: Gate = ["types of the packages", "tsc", "-b", ...folders.map((folder) => `packages/${folder}`)]
+
+/** Includes the tests, which take longer to check than the packages. */
+const allTypes: Gate = ["types", "tsc", "-b"]
+
+/** The static checks for a value of `--tier`, or for a run without arguments. */
+const gatesOf = (choice: string | undefined): ReadonlyArray<Gate> => {
+  if (choice === undefined) return [...conventions, packageTypes]
+  if (choice === "all") return [...conventions, allTypes]
+  return choice === "others" ? [allTypes] : []
+}
 
 /** The folder for Vitest's JSON reports, one for each tier. */
 const reports = "node_modules/.cache/test-reports"
@@ -36,7 +50,7 @@ const reports = "node_modules/.cache/test-reports"
 const shell = process.platform === "win32"
 
 /** Runs a check and buffers its output until it exits, because checks run concurrently. */
-const runGate = ([name, command, ...args]: (typeof gates)[number]): Promise<Result> =>
+const runGate = ([name, command, ...args]: Gate): Promise<Result> =>
   new Promise((resolve) => {
     const start = performance.now()
     const colors = process.stdout.isTTY ? { FORCE_COLOR: "1" } : {}
@@ -75,7 +89,7 @@ const run = async (args: ReadonlyArray<string>): Promise<ReadonlyArray<Result>> 
   if (flag !== "--tier") return runVitest("filtered", args)
   const chosen = tiers.filter((tier) => choice === tier || choice === "all" || (choice === "others" && tier !== "unit"))
   if (chosen.length === 0) return withFailure([], `--tier must be one of ${tiers.join(", ")}, others or all`)
-  const checks = args.length === 0 || choice === "all" ? await Promise.all(gates.map(runGate)) : []
+  const checks = await Promise.all(gatesOf(args[1]).map(runGate))
   return [...checks, ...chosen.flatMap((tier) => runVitest(tier, [`--project=${tier}`, ...rest]))]
 }
 

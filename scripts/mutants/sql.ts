@@ -200,7 +200,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "if (needsVerdict(gate))",
     replace: "if (false)",
     removes: "acknowledges a write during a change of SQLite version only once its result has won",
-    test: "packages/sql/test/internal/member/versions/transition.test.ts"
+    test: "packages/sql/test/internal/member/versions/transition.outcomes.search.test.ts"
   },
   {
     name: "rebuild-replays-another-sqlite",
@@ -208,7 +208,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "&& !record.isNative ?",
     replace: "&& false ?",
     removes: "a rebuild refuses the writes of another SQLite version",
-    test: "packages/sql/test/internal/member/versions/transition.test.ts"
+    test: "packages/sql/test/internal/member/versions/transition.outcomes.search.test.ts"
   },
   {
     name: "unchecked-member-votes",
@@ -216,7 +216,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "isBest ? 1 : 0",
     replace: "1",
     removes: "a member that has replayed another version's writes abstains",
-    test: "packages/sql/test/internal/member/versions/transition.test.ts"
+    test: "packages/sql/test/internal/member/versions/transition.outcomes.search.test.ts"
   },
   {
     name: "changed-file-is-trusted-until-a-write",

@@ -32,13 +32,13 @@ describe("whole nodes under injected faults", () => {
   })
 
   it("produce an identical trace from a seed and from its printed plan", () => {
-    const reports = [Seeds.first, Seeds.first + 1].map(correctRun)
+    const reports = Seeds.several(2, 2).map(correctRun)
     for (const report of reports) {
       const again = run(Plan.parse(Plan.print(report.plan)))
       assert.isAbove(report.trace.length, 10)
       assert.strictEqual(again.trace.join("\n"), report.trace.join("\n"))
       assert.strictEqual(again.fingerprint, report.fingerprint)
     }
-    assert.notStrictEqual(reports[0]?.fingerprint, reports[1]?.fingerprint)
+    assert.strictEqual(new Set(reports.map(({ fingerprint }) => fingerprint)).size, reports.length)
   })
 })
