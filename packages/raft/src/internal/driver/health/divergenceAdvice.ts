@@ -1,10 +1,14 @@
 /** The advice, warnings and errors that report a state divergence. */
 import { Busy } from "../../../RaftError.ts"
 
-export const advice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
-  "If a member still diverges after a restart with that version, replace it with a node that has a new ID"
+export const versionAdvice = "Restart the diverged member with the majority's version. " +
+  "Moving the majority to that member's version can change acknowledged results"
 
-export const tieAdvice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
+export const advice = `${versionAdvice}. Make sure that handlers are deterministic. ` +
+  "If the member still diverges, replace it with a node that has a new ID"
+
+export const tieAdvice = "If a rollout of edited handlers is in progress, undo it. " +
+  "Make sure that handlers are deterministic. " +
   "Then transfer leadership to an up-to-date voter whose state is correct, " +
   "replace each member that has a wrong state with a node that has a new ID, and clear the alarm"
 

@@ -21,6 +21,7 @@ import type { EngineClock } from "../engineClock.ts"
 import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
 import type { Disputes } from "./disputes.ts"
+import { versionAdvice } from "./divergenceAdvice.ts"
 import { hashState } from "./hashState.ts"
 import type { Hashes, MachineDivergence, MachineHashes } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
@@ -79,7 +80,7 @@ export class Quarantine {
   get reason(): string | undefined {
     if (this.phase !== "Quarantined") return undefined
     return `this node is quarantined until its state matches a majority, because ` +
-      `${this.verdicts[0]?.message}. Run the same version on all nodes, and start any stopped members`
+      `${this.verdicts[0]?.message}. ${versionAdvice}. Start any stopped members`
   }
 
   /** Whether a verdict applies to this state machine. */

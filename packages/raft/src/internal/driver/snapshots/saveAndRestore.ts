@@ -21,6 +21,7 @@ import { SnapshotUnavailable, SnapshotUnsupported } from "../../../StateMachine.
 import { snapshotBytes, type SnapshotTaken, type Storage, type StorageError } from "../../../Storage.ts"
 import { messageOf } from "../../primitives/defects.ts"
 import type { ApplyTarget, Taken } from "../applyTarget.ts"
+import { uncheckedSnapshot } from "../replay/replayAdvice.ts"
 import { SnapshotBackpressure } from "./snapshotBackpressure.ts"
 
 export interface SaveAndRestore {
@@ -78,6 +79,11 @@ const backoffLimits = { first: 1000, longest: 60_000 }
 const capture = (machine: Options["machine"], rejection: string | undefined): Effect.Effect<Taken> =>
   rejection === undefined ? machine.snapshot : Effect.die(new SnapshotUnavailable({ reason: rejection }))
 
+const describeFailure = (index: Index, failure: string): string =>
+  failure === uncheckedSnapshot
+    ? `the snapshot at entry ${index} is postponed: ${failure}. No action is needed unless the node is blocked`
+    : `the snapshot at entry ${index} failed, so the log is not compacted: ${failure}`
+
 export const make = Effect.fnUntraced(
   function*(options: Options) {
     const { isWithoutState, machine, onFailed, onChunk = () => {}, onTaken, snapshotEntries, spans, storage } = options
@@ -92,7 +98,7 @@ export const make = Effect.fnUntraced(
       const error = Cause.squash(cause)
       const isExpected = error instanceof SnapshotUnavailable
       failure = isExpected ? error.reason : messageOf(error)
-      const message = `the snapshot at entry ${index} failed, so the log is not compacted: ${failure}`
+      const message = describeFailure(index, failure)
       yield* isExpected ? Effect.logInfo(message) : Effect.logWarning(message, cause)
       onBackoff(true)
       yield* Effect.ensuring(Effect.sleep(backoff.failed(yield* Monotonic.now)), Effect.sync(() => onBackoff(false)))

@@ -119,7 +119,9 @@ describe("an outvoted member that restarts unrepaired", () => {
       yield* n2.clearAlarms
       yield* Effect.sleep("3 seconds")
       assert.deepStrictEqual([yield* n2.total, yield* n2.alarms], ["Busy", ["n2"]])
-      assert.match((yield* n2.raft.explain()).blocked ?? "", /quarantined.*n2 has diverged from n1, n3/)
+      const reason = (yield* n2.raft.explain()).blocked ?? ""
+      assert.match(reason, /quarantined.*n2 has diverged from n1, n3/)
+      assert.match(reason, /Restart the diverged member with the majority's version.*can change acknowledged results/)
     }))
   )
 

@@ -62,7 +62,8 @@ const makeHost = () => ({
   entriesKept: 1000,
   canSnapshot: true,
   canSave: true,
-  readDelay: 0
+  readDelay: 0,
+  log: ""
 })
 type Host = ReturnType<typeof makeHost>
 
@@ -126,6 +127,7 @@ const on =
         })
         return Layer.provide(host.release({ ...node, attributes: { version: host.version } }), [
           storageOf(host),
+          Logger.layer([Logger.make(({ message }) => host.log += `${String(message)}\n`)]),
           config
         ])
       }
@@ -155,6 +157,7 @@ describe("a sole member", () => {
       yield* settle
       const { log, snapshot } = n1.host.disk.recovered
       assert.deepStrictEqual([log.boundary.index, snapshot === undefined], [1, false])
+      assert.match(n1.host.log, /in a cluster, raise its `version` and keep the old handler/)
       yield* Effect.all([n1.kill, n1.start(original)])
       assert.strictEqual(yield* n1.total, 200)
     })
@@ -217,6 +220,7 @@ describe("a sole member", () => {
     yield* Effect.all([killWithTail(n1), n1.start(taxed)])
     assert.match(String(yield* n1.total), /app\/Billing a different state.*stop it cleanly/)
     assert.match(String(yield* n1.total), /shutdownTimeout.*upgrade the library first.*changes acknowledged results/)
+    assert.notInclude(String(yield* n1.total), "majority")
     yield* n1.deploy(taxed)
     assert.isString(yield* n1.total)
     yield* Effect.all([n1.deploy(original), n1.total, n1.deploy(taxed)])
@@ -377,6 +381,13 @@ describe("a member", () => {
     assert.match(yield* n1.alarm, /a different state/)
   })
 
+  test("is advised to run the majority's version after it alone accepts a replay", function*(n1, n2) {
+    yield* Effect.all([n1.deploy(taxed, 1000), settle, n2.charge, settle])
+    assert.match(n2.host.log, /n1 has diverged.*Restart the diverged member with the majority's version/)
+    yield* Effect.all([n1.deploy(original), settle])
+    assert.strictEqual(yield* n1.total, 200)
+  })
+
   test("acknowledges no result of an edited constant if its `version` attribute has changed", function*(n1) {
     n1.host.version = "2"
     yield* Effect.all([n1.snapshot, n1.deploy(withFee(() => 20)), settle])
@@ -456,7 +467,9 @@ describe.each([["three members", {}], ["two members and a witness", witness]])("
   test("stop the first edited node until it is rolled back", function*(n1, n2) {
     yield* Effect.all([n1.kill, n1.start(withFee(() => 20)), settle])
     assert.deepStrictEqual([yield* n1.total, yield* n2.charge], ["Busy", 100])
-    assert.match(yield* n1.alarm, /app\/Billing a different state.*before this restart.*new `version`.*`previous`/)
+    assert.match(yield* n1.alarm, /app\/Billing a different state.*before this restart, which loses nothing/)
+    assert.include(yield* n1.alarm, "raise its `version` and keep the old handler, unchanged, as `previous`")
+    assert.match(yield* n1.alarm, /changes acknowledged results if a majority accepts it.*a quarantine or a tie$/)
     yield* n1.deploy(original)
     assert.deepStrictEqual([yield* n1.total, yield* n1.alarm], [200, ""])
   })
@@ -527,6 +540,7 @@ describe("a tie between two members", () => {
 
   test("is not blamed on the next version", function*(n1, n2) {
     yield* Effect.all([n1.snapshot, n2.snapshot, n1.deploy(withFee(() => 5)), settle, n1.charge, settle])
+    assert.match(n2.host.log, /no majority agrees.*If a rollout of edited handlers is in progress, undo it/)
     yield* Effect.all([n2.deploy(minified), settle, n1.charge, settle])
     assert.deepStrictEqual([yield* n2.total, yield* n2.alarm], [300, ""])
   })
@@ -538,6 +552,12 @@ describe("a member beside only a witness", () => {
   test("checks the commands that no other member has applied", function*(n1, n2) {
     yield* Effect.all([n2.stop, settle, n1.snapshot, n1.charge, n1.deploy(taxed), settle])
     assert.match(yield* n1.alarm, /a different state/)
+  })
+
+  test("reports a snapshot as postponed while it checks its handlers", function*(n1, n2) {
+    yield* Effect.all([n2.stop, settle, n1.snapshot, n1.deploy(minified), settle])
+    yield* Effect.all([n1.charge, Effect.delay(Effect.exit(n1.snapshot), 200)], { concurrency: 2 })
+    assert.match(n1.host.log, /the snapshot at entry \d+ is postponed.*No action is needed/)
   })
 
   test("releases its replies when no member can compare them", function*(n1, n2) {

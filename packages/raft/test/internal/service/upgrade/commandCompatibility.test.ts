@@ -58,7 +58,7 @@ describe("while a cluster runs two versions of a service", () => {
 
       const error = yield* Effect.flip(Context.get(first, Older).Add({ amount: 1 }))
 
-      assert.match(error.message, /app\/Counter\.Add is rejected until n3 runs/)
+      assert.match(error.message, /app\/Counter\.Add is rejected while n3 .* lacks it\. Finish the rollout.*undo it/)
     }).pipe(Effect.provide(RunningClock.layer), Effect.scoped))
 
   it.effect("a command or field that one version lacks is rejected until all members have it", () => {
@@ -72,10 +72,10 @@ describe("while a cluster runs two versions of a service", () => {
       const counter = Context.get(first, Newer)
 
       assert.strictEqual(yield* counter.Add({ amount: 3 }), 3)
-      assert.match((yield* Effect.flip(counter.Double())).message, /app\/Counter\.Double is rejected until n3 runs/)
+      assert.match((yield* Effect.flip(counter.Double())).message, /app\/Counter\.Double is rejected while n3 runs/)
       assert.strictEqual((yield* Effect.flip(counter.Add({ amount: 1, times: 3 })))._tag, "Busy")
-      assert.include(lines.join("\n"), "app/Counter.Double is rejected until n3")
-      assert.include(lines.join("\n"), "the field times of app/Counter.Add is rejected until n3")
+      assert.include(lines.join("\n"), "app/Counter.Double is rejected while n3")
+      assert.include(lines.join("\n"), "the field times of app/Counter.Add is rejected while n3")
 
       yield* cluster.start("n3", Newer.layer)
       assert.strictEqual(yield* retryWhileBusy(counter.Double()), 6)
@@ -111,8 +111,8 @@ describe("the command compatibility check", () => {
   })
 
   it("rejects what a member does not support, and names the member", () => {
-    assert.match(check({ Add: [], Double: [] }).obstacle(add)?.reason ?? "", /the field amount of Add .* until n2 runs/)
-    assert.match(check({ Double: [] }).obstacle(add)?.reason ?? "", /^Add is rejected until n2 runs/)
+    assert.match(check({ Add: [], Double: [] }).obstacle(add)?.reason ?? "", /the field amount of Add .* while n2 runs/)
+    assert.match(check({ Double: [] }).obstacle(add)?.reason ?? "", /^Add is rejected while n2 runs/)
     assert.match(check({ "app/Counter/Add": [], Other: [] }).obstacle(add)?.reason ?? "", /must remain the first/)
     assert.isUndefined(check({ Add: [], Double: [] }).obstacle(JSON.stringify(["Add", {}])), "the field is not used")
     const withoutDouble = check({ Add: ["amount"] })
@@ -198,7 +198,9 @@ describe("a field that a member requires and this node does not", () => {
     const reason = (json: object) => check.obstacle(JSON.stringify(["Put", { at: embed(json) }]))?.reason
     assert.isFalse(check.isUniform)
     assert.isUndefined(reason({ n: 1 }))
-    for (const json of [{}, { n: null }]) assert.match(reason(json) ?? "", /without the field at\.(.*\.)?n .* until n2/)
+    for (const json of [{}, { n: null }]) {
+      assert.match(reason(json) ?? "", /without the field at\.(.*\.)?n .* while n2 .* requires it\. Finish the rollout/)
+    }
     assert.isTrue(checkOf(required, required).isUniform)
   })
 
@@ -218,7 +220,7 @@ it("fields in a nested empty struct are rejected while a member with normalizati
       agreed
     ).obstacle(JSON.stringify(["Put", { meta }]))?.reason
   const older = { "effect-raft/commands": `{"Put":["meta"]}` }
-  assert.match(reason(older, { by: "ann" }) ?? "", /rejected until n2/)
+  assert.match(reason(older, { by: "ann" }) ?? "", /rejected while n2 .* not accept them\. Finish the rollout/)
   assert.isUndefined(reason(older, {}))
   assert.isUndefined(reason(older, { by: "ann" }, []))
   assert.isUndefined(reason(CommandCompatibility.withCommands(commands), { by: "ann" }))

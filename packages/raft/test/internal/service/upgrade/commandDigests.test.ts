@@ -40,10 +40,10 @@ describe.each([
   const newer = Struct({ id: optional(Int), note: optionalKey(Int) })
 
   it("is not sent a new command, a new field, or a payload without a required field", () => {
-    assert.match(check(older, undefined).reason({ id: 1 }), /^Put is rejected until n2/)
+    assert.match(check(older, undefined).reason({ id: 1 }), /^Put is rejected while n2/)
     const { reason } = check(newer, older)
-    assert.match(reason({ id: 1, note: 2 }), /^the field at\.note of Put is rejected until n2/)
-    for (const at of [{}, { id: null }]) assert.match(reason(at), /^Put without the field at\.id is rejected until n2/)
+    assert.match(reason({ id: 1, note: 2 }), /^the field at\.note of Put is rejected while n2/)
+    for (const at of [{}, { id: null }]) assert.match(reason(at), /^Put without the field at\.id is rejected while n2/)
     assert.strictEqual(reason({ id: 1 }), "")
   })
 
@@ -63,7 +63,7 @@ describe("a field of a tagged union's member", () => {
   it("is rejected although another member of the union has a field with its name", () => {
     const noted = TaggedStruct("Paid", { id: Int, note: optionalKey(Int) })
     const { reason } = checkOf(eventsOf(noted, cancelled), eventsOf(paid, cancelled))
-    assert.match(reason([{ _tag: "Paid", id: 1, note: 2 }]), /^the field at\.\*\.note of Put is rejected until n2/)
+    assert.match(reason([{ _tag: "Paid", id: 1, note: 2 }]), /^the field at\.\*\.note of Put is rejected while n2/)
     assert.strictEqual(reason([{ _tag: "Paid", id: 1 }, { _tag: "Cancelled", note: 2 }]), "")
   })
 
