@@ -67,6 +67,11 @@ export interface Explanation {
    * Absent if the explanation comes from an older version or from the engine alone.
    */
   readonly blocked?: string | null
+  /**
+   * Whether reads and `Raft.ready` wait until the node has checked its state, for example after a restart with an
+   * edited handler. Absent if the explanation comes from an older version or from the engine alone.
+   */
+  readonly holdsReads?: boolean
   /** A mismatch between members that makes the node reject commands, if there is one. `reasons` includes it. */
   readonly misconfiguration?: string
   /** The other members. Empty unless this node is the leader. */

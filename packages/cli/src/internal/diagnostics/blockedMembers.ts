@@ -17,6 +17,13 @@ const legacyReason = /^the state machine cannot .*?, and applies nothing from th
 export const reasonOf = ({ blocked, reasons }: Pick<Explain.Explanation, "blocked" | "reasons">): string | null =>
   blocked === undefined ? reasons.find((reason) => legacyReason.test(reason)) ?? null : blocked
 
+/** Whether a blocked node's reason ends with this alarm message as its cause. */
+export const hasCause = (reason: string, message: string): boolean => reason.endsWith(`: ${message}`)
+
+/** Drops each of a node's messages that another one repeats as its cause. */
+export const withoutRepeats = (messages: ReadonlyArray<string>): ReadonlyArray<string> =>
+  messages.filter((message) => !messages.some((other) => hasCause(other, message)))
+
 /** Queries why a node is blocked; null if it is not, or is unreachable. */
 export const query = ({ operator }: Cluster, id: string): Effect.Effect<string | null> =>
   Effect.match(operator.node(id).explain(), { onFailure: () => null, onSuccess: reasonOf })

@@ -47,6 +47,10 @@ const markAlarm = ({ responses }: PollNodes.PollNodes) => (text: string): string
     ? `${text} (uncleared alarm, which can remain after a repair)`
     : text
 
+/** Removes the leader's advice to query these members, whose reasons are printed too. */
+const withoutReferrals = (text: string, ids: ReadonlyArray<string>): string =>
+  ids.reduce((rest, id) => rest.replace(`. Query ${id} for the cause`, ""), text)
+
 /** Lists each node's alarms and, if the node is blocked, the reason. Skips the messages in `mentioned`. */
 const problemsOf = (
   poll: PollNodes.PollNodes,
@@ -55,7 +59,8 @@ const problemsOf = (
 ): ReadonlyArray<string> =>
   [...poll.responses.values()].flatMap(({ alarms, damage, id }) => {
     const messages = alarms?.map(({ message }) => message) ?? (damage === undefined ? [] : [damage])
-    const unmentioned = [...messages, blocked.get(id) ?? []].flat().filter((message) => !mentioned.has(message))
+    const unmentioned = BlockedMembers.withoutRepeats(messages.concat(blocked.get(id) ?? []))
+      .filter((message) => !mentioned.has(message))
     return unmentioned.length === 0
       ? []
       : [[`${id} reports:`, ...unmentioned.map(markAlarm(poll)).map((message) => `  ${message}`)].join("\n")]
@@ -96,9 +101,9 @@ export const command = Command.make(
       ...outage === undefined ? [] : [outage]
     ]
     const reports = explanations.map(([name, explanation]) =>
-      print(name, { ...explanation, reasons: explanation.reasons.map(markAlarm(poll)) })
+      print(name, { ...explanation, reasons: BlockedMembers.withoutRepeats(explanation.reasons).map(markAlarm(poll)) })
     )
-    const text = [...reports, ...others].join("\n\n")
+    const text = withoutReferrals([...reports, ...others].join("\n\n"), Option.isSome(id) ? [] : [...blocked.keys()])
     yield* Output.print(json, text, Object.fromEntries(explanations))
   }))
 ).pipe(

@@ -208,7 +208,13 @@ const optionalColumns: Readonly<Record<string, (member: MemberReport) => string 
   version: ({ version }) => version
 }
 
-const tableOf = (members: StatusReport["members"]): ReadonlyArray<string> => {
+/** Shortens a note whose cause is printed below the table, as an alarm. */
+const shorten = (note: string, alarms: StatusReport["alarms"]): string => {
+  const cause = alarms.find(({ message }) => BlockedMembers.hasCause(note, message))
+  return cause === undefined ? note : `${note.slice(0, -cause.message.length)}see the ${cause.kind} alarm below`
+}
+
+const tableOf = ({ alarms, members }: StatusReport): ReadonlyArray<string> => {
   if (members.length === 0) return []
   const present = Object.entries(optionalColumns).filter(([, read]) => members.some((member) => read(member) !== null))
   const rows = members.map((member) => [
@@ -219,7 +225,7 @@ const tableOf = (members: StatusReport["members"]): ReadonlyArray<string> => {
     numberOf(member.applied),
     numberOf(member.lag),
     ...present.map(([, read]) => read(member) ?? ""),
-    member.notes.join("; ")
+    member.notes.map((note) => shorten(note, alarms)).join("; ")
   ])
   const names = ["id", "address", "role", "term", "applied", "lag", ...present.map(([name]) => name), ""]
   return ["", ...Table.print([names, ...rows])]
@@ -242,7 +248,7 @@ export const print = (report: StatusReport): string => {
     const sql = [...SqlStatistics.print(members), ...RecoveryReach.print(members)]
     const outage = report.outage === undefined ? [] : [report.outage]
     const notes = [...FeatureLevel.print(report.featureLevel), ...backupLine(report), ...alarmsOf(alarms)]
-    return [headline, ...outage, ...tableOf(members), ...sql, ...notes].join("\n")
+    return [headline, ...outage, ...tableOf(report), ...sql, ...notes].join("\n")
   }
   const present = Object.entries(reasons)
   if (present.length === 0) {
@@ -254,7 +260,7 @@ export const print = (report: StatusReport): string => {
   const headline = absentLeader === null
     ? `Cluster ${cluster} has no leader.`
     : `Cluster ${cluster}: reported leader ${absentLeader} is unreachable.`
-  return [headline, ...tableOf(members), ...SqlStatistics.print(members), ...alarmsOf(alarms), ...reasonLines].join(
+  return [headline, ...tableOf(report), ...SqlStatistics.print(members), ...alarmsOf(alarms), ...reasonLines].join(
     "\n"
   )
 }

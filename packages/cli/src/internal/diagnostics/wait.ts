@@ -4,6 +4,7 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Connect from "../connection/connect.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
@@ -25,12 +26,12 @@ const pollInterval = 500
  * Why a member is not ready, or undefined if it is ready. A ready member has applied the index `target`. That index is
  * fixed, because a member of a busy cluster might never reach the leader's latest commit index.
  */
-const notReadyReason = (
+const notReadyReason = Effect.fnUntraced(function*(
+  { operator }: Connect.Cluster,
   id: string,
   { responses, members, unreachable }: PollNodes.PollNodes,
-  target: LogPosition.Index,
-  blocked: BlockedMembers.Blocked
-) => {
+  target: LogPosition.Index
+) {
   const member = members.find((each) => each.id === id)
   if (member === undefined) return `${id} is not a member`
   const status = responses.get(id)
@@ -39,12 +40,17 @@ const notReadyReason = (
     return `${id} is unreachable${error === undefined ? "" : `: ${UnreachableHints.explain(error)}`}`
   }
   if (status.stopped !== undefined) return `${id} stopped after a fatal error: ${status.stopped.message}`
-  if (blocked.has(id)) return `${id} is blocked: ${blocked.get(id)}`
+  // This request must follow the status, because applying the entries up to `target` can start a check.
+  const explanation = yield* Effect.result(operator.node(id).explain())
+  if (Result.isFailure(explanation)) return `${id} is unreachable: ${UnreachableHints.explain(explanation.failure)}`
+  const blocked = BlockedMembers.reasonOf(explanation.success)
+  if (blocked !== null) return `${id} is blocked: ${blocked}`
   if (status.leader === undefined) return `${id} has no leader`
+  if (member.isWitness === true) return undefined
   const applied = PollNodes.appliedBy(status)
-  if (member.isWitness === true || applied >= target) return undefined
-  return `${id} is ${FormatUnits.of(target - applied, "entry", "entries")} behind`
-}
+  if (applied < target) return `${id} is ${FormatUnits.of(target - applied, "entry", "entries")} behind`
+  return explanation.success.holdsReads === true ? `${id} is still checking its state` : undefined
+})
 
 /** Why no node has responded. One line, because it is also the progress message. */
 const unreachableReason = ({ unreachable }: PollNodes.PollNodes): string => {
@@ -69,8 +75,8 @@ export const until = Effect.fnUntraced(function*(
     if (leader !== undefined && leader.term > target.term) target = { term: leader.term, index: leader.last }
     if (leader !== undefined && condition === "leader") return leader.id
     const ids = condition === "all" ? members.map(({ id }) => id) : typeof condition === "object" ? [condition.id] : []
-    const blocked = yield* BlockedMembers.find(cluster, ids.filter((id) => responses.has(id)))
-    const reasons = ids.flatMap((id) => notReadyReason(id, poll, target.index, blocked) ?? [])
+    const checks = ids.map((id) => notReadyReason(cluster, id, poll, target.index))
+    const reasons = (yield* Effect.all(checks, { concurrency: "unbounded" })).filter((reason) => reason !== undefined)
     if (leader !== undefined && reasons.length === 0) return leader.id
     const leaderless = leader === undefined ? ["the cluster has no leader"] : []
     onPending(responses.size === 0 ? unreachableReason(poll) : [...leaderless, ...reasons].join("; "))
@@ -116,8 +122,9 @@ export const command = Command.make(
 ).pipe(
   Command.withShortDescription("Wait for a leader, a member or all members"),
   Command.withDescription(
-    "For scripts. A member is ready when it is reachable, is not blocked, has a leader and has applied everything "
-      + "committed before the wait started. Exit codes: 0 ready, 1 timed out, 2 invalid usage."
+    "For scripts. A member is ready when it is reachable, is not blocked, has a leader, has applied everything "
+      + "committed before the wait started, and has finished checking its state. "
+      + "Exit codes: 0 ready, 1 timed out, 2 invalid usage."
   ),
   Command.withExamples([
     { command: "effect-raft wait --timeout 5min", description: "Wait for a new cluster to elect a leader" },

@@ -184,6 +184,7 @@ const explanationOf =
       )
       const reasons = [...explanation.reasons, ...raised, ...handshake.warnings, ...applier.warnings]
       const { misconfiguration } = clients.admission.check ?? {}
+      const serving = applier.guard.status()
       return {
         ...explanation,
         members: explanation.members.map((view) =>
@@ -192,7 +193,8 @@ const explanationOf =
             : { ...view, isSnapshotWithheld: isUntrustedFor(applier.guard, current.state, view.id) }
         ),
         reasons: [...new Set(reasons.concat(misconfiguration ?? []))],
-        blocked: applier.guard.status().reason ?? null,
+        blocked: serving.reason ?? null,
+        holdsReads: serving.reads === "Hold",
         ...misconfiguration !== undefined && { misconfiguration }
       }
     })
