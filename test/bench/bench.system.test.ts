@@ -27,14 +27,8 @@ describe("the performance page", () => {
     assert.strictEqual(await readFile(join(docs, "performance.md"), "utf8"), Report.print(all()))
   })
 
-  it("describes the rounds and layers that were recorded", () => {
-    const pageOf = (rounds: number, settings: string) =>
-      Report.print(all().map((results) => ({ ...results, rounds, rows: [], contestants: [{ name: ours, settings }] })))
-
-    assert.match(pageOf(1, "`Sql.layer`"), /a single round.*lower-level layers/s)
-    assert.notInclude(pageOf(1, "`Sql.layer`"), "the median of")
-    assert.match(pageOf(3, "`RaftNode`"), /3 rounds of .* the median of/)
-    assert.notMatch(pageOf(3, "`RaftNode`"), /a single round|lower-level layers/)
+  it("has at least three rounds of each table", () => {
+    for (const { rounds, table } of all()) assert.isAtLeast(rounds, 3, table)
   })
 
   it("rejects results of several commits", () => {
