@@ -4,9 +4,9 @@ import { sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { defineConfig } from "vitest/config"
 import { embeddedWorkers, workerLocators } from "./scripts/packaging/bundlePackage.ts"
-import { sampledSearches, type Tier, tierOf, tiers } from "./scripts/runners/tiers.ts"
+import { type Tier, tiers, tierThatRuns } from "./scripts/runners/tiers.ts"
+import { isComplete } from "./test/fixtures/completeRun.ts"
 
-/** Only a run of the whole unit tier samples the searches. A run by name would otherwise find them twice. */
 const isUnitRun = process.env["TEST_TIER"] === "unit"
 
 /** With a seed, as in `pnpm torture`, randomized tests run many more iterations. */
@@ -17,10 +17,7 @@ const files = globSync(["{packages,examples}/*/test/**/*.test.ts", "{scripts,tes
   exclude: ["**/node_modules"]
 }).map((file) => file.replaceAll(sep, "/"))
 
-const filesOf = (tier: Tier): Array<string> => [
-  ...files.filter((file) => tierOf(file) === tier),
-  ...(tier === "unit" && isUnitRun ? sampledSearches : [])
-]
+const filesOf = (tier: Tier): Array<string> => files.filter((file) => tierThatRuns(file, isComplete) === tier)
 
 export default defineConfig({
   // Nodes in a test's own process start their workers as installed packages do, which takes a third of the time.

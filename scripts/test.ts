@@ -3,9 +3,12 @@
  *
  *     pnpm test                  the static checks and the unit tier
  *     pnpm test --tier search    one tier
- *     pnpm test --tier others    the types of tests, examples and scripts, and every tier but unit
- *     pnpm test --tier all       the static checks and every tier
+ *     pnpm test --tier others    the types of tests, examples and scripts, and the other tiers that CI runs
+ *     pnpm test --tier all       everything that CI runs
  *     pnpm test election         the matching files of any tier; all arguments are passed to Vitest
+ *
+ * `pnpm verify` adds `--complete`: all seeds, all releases and the release tier. It takes the same arguments, and its
+ * default is `--tier all`.
  *
  * With `FAIL_ON_SKIP=1`, a skipped test fails unless `tally.ts` expects it.
  */
@@ -21,7 +24,7 @@ import {
   summaryOf,
   withFailure
 } from "./runners/tally.ts"
-import { tiers } from "./runners/tiers.ts"
+import { selectTiers, tiers } from "./runners/tiers.ts"
 
 type Gate = readonly [name: string, command: string, ...args: ReadonlyArray<string>]
 
@@ -46,6 +49,18 @@ const gatesOf = (choice: string | undefined): ReadonlyArray<Gate> => {
 
 /** The folder for Vitest's JSON reports, one for each tier. */
 const reports = "node_modules/.cache/test-reports"
+
+const isComplete = process.argv[2] === "--complete"
+
+/** The duration of each step, which the run prints at its end. */
+const durations: Array<string> = []
+
+const timed = async <A>(name: string, step: () => A | Promise<A>): Promise<A> => {
+  const start = performance.now()
+  const result = await step()
+  durations.push(`${name} ${((performance.now() - start) / 60_000).toFixed(1)}`)
+  return result
+}
 
 const shell = process.platform === "win32"
 
@@ -74,7 +89,7 @@ const runVitest = (name: string, args: ReadonlyArray<string>): ReadonlyArray<Res
   rmSync(report, { force: true })
   mkdirSync(reports, { recursive: true })
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`]
-  const env = { ...process.env, TEST_TIER: name }
+  const env = { ...process.env, TEST_TIER: name, COMPLETE: isComplete ? "1" : undefined }
   const { error, status } = spawnSync("vitest", ["run", ...reporters, ...args], { stdio: "inherit", env, shell })
   try {
     const results = resultsOf(JSON.parse(readFileSync(report, "utf8")))
@@ -86,16 +101,20 @@ const runVitest = (name: string, args: ReadonlyArray<string>): ReadonlyArray<Res
 
 const run = async (args: ReadonlyArray<string>): Promise<ReadonlyArray<Result>> => {
   const [flag, choice, ...rest] = args.length === 0 ? ["--tier", "unit"] : args
-  if (flag !== "--tier") return runVitest("filtered", args)
-  const chosen = tiers.filter((tier) => choice === tier || choice === "all" || (choice === "others" && tier !== "unit"))
+  if (flag !== "--tier") return timed("tests", () => runVitest("filtered", args))
+  const chosen = selectTiers(choice, isComplete)
   if (chosen.length === 0) return withFailure([], `--tier must be one of ${tiers.join(", ")}, others or all`)
-  const checks = await Promise.all(gatesOf(args[1]).map(runGate))
-  return [...checks, ...chosen.flatMap((tier) => runVitest(tier, [`--project=${tier}`, ...rest]))]
+  const gates = gatesOf(args[1])
+  const all = gates.length === 0 ? [] : await timed("static checks", () => Promise.all(gates.map(runGate)))
+  for (const tier of chosen) all.push(...await timed(tier, () => runVitest(tier, [`--project=${tier}`, ...rest])))
+  return all
 }
 
-const reported = await run(process.argv.slice(2))
+const given = process.argv.slice(isComplete ? 3 : 2)
+const reported = await run(isComplete && given.length === 0 ? ["--tier", "all"] : given)
 const results = process.env["FAIL_ON_SKIP"] === "1" ? reported.map(failUnexpectedSkip) : reported
 
+if (durations.length > 0) console.log(`Minutes: ${durations.join(", ")}`)
 for (const failure of results.filter(isFailure)) console.log(lineOf(failure))
 process.exitCode = results.some(isFailure) ? 1 : 0
 console.log(summaryOf(results))

@@ -1,7 +1,7 @@
 /** The checks of `tidy` for test files: test folders mirror `src`, and unit tests do not depend on real time. */
 import { dirname, join } from "node:path/posix"
 import { type ESTree, Visitor } from "vite"
-import { sampledSearches, tierOf } from "../runners/tiers.ts"
+import { tierThatRuns } from "../runners/tiers.ts"
 import type { Violation } from "./sources.ts"
 import type { Module } from "./syntax.ts"
 
@@ -48,8 +48,7 @@ export const nondeterministicUnitTests = (modules: Modules): ReadonlyArray<Viola
   return violations
 }
 
-const runsInUnit = (file: string): boolean =>
-  file.endsWith(".test.ts") && (tierOf(file) === "unit" || sampledSearches.includes(file))
+const runsInUnit = (file: string): boolean => file.endsWith(".test.ts") && tierThatRuns(file, false) === "unit"
 
 /** The imports that load a module, unlike `import type`. */
 const valueImports = ({ imports, lineAt, program }: Module): Module["imports"] => {

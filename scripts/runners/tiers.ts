@@ -1,16 +1,16 @@
 /** The test tiers. A file's suffix selects its tier, as in `walk.search.test.ts`; a file without one is in `unit`. */
 
 /**
- * The tiers, in the order in which CI runs them. The CPU budget has its own, because concurrent tests raise the CPU
- * time that it measures by a tenth or more.
+ * The tiers, in the order in which they run. The CPU budget has its own, because concurrent tests raise the CPU time
+ * that it measures by a tenth or more. Only `pnpm verify` runs the release tier.
  */
-export const tiers = ["unit", "search", "system", "compat", "package", "budget"] as const
+export const tiers = ["unit", "search", "system", "compat", "package", "budget", "release"] as const
 
 export type Tier = (typeof tiers)[number]
 
 export const tierOf = (file: string): Tier => tiers.find((tier) => file.endsWith(`.${tier}.test.ts`)) ?? "unit"
 
-/** The searches that `pnpm test` also runs, with few seeds: see `Seeds.ts`. */
+/** The searches whose sample runs in the unit tier, so that `pnpm test` simulates whole clusters too. */
 export const sampledSearches: ReadonlyArray<string> = [
   "packages/raft/test/engine/walk.search.test.ts",
   "packages/raft/test/simulation.search.test.ts",
@@ -21,3 +21,14 @@ export const sampledSearches: ReadonlyArray<string> = [
   "packages/stores/test/faults.search.test.ts",
   "test/wholenode/wholenode.search.test.ts"
 ]
+
+/** The one tier that runs a file. With all of its seeds, a sampled search is too long for the unit tier. */
+export const tierThatRuns = (file: string, isComplete: boolean): Tier =>
+  !isComplete && sampledSearches.includes(file) ? "unit" : tierOf(file)
+
+/** The tiers that a value of `--tier` selects. */
+export const selectTiers = (choice: string | undefined, isComplete: boolean): ReadonlyArray<Tier> => {
+  const all = tiers.filter((tier) => isComplete || tier !== "release")
+  if (choice === "all") return all
+  return choice === "others" ? all.filter((tier) => tier !== "unit") : tiers.filter((tier) => tier === choice)
+}
