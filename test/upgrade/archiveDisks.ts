@@ -1,22 +1,27 @@
 /** Archives the disk fixtures of a released version: `node test/upgrade/archiveDisks.ts 8e6ccef`. */
 import { execFileSync } from "node:child_process"
-import { existsSync, mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { basename, join } from "node:path"
-import { copyPrograms, pack, unpack } from "../released/Release.ts"
+import { copyPrograms, pack, releases, releasesSince } from "../released/Release.ts"
 
-/** Each writer with the files that it imports or runs, and a package that older versions may lack. */
+const inRaftNode = (...names: ReadonlyArray<string>) =>
+  [...names, "pastClock.ts", "runWriter.ts"].map((name) => `raftNode/${name}`)
+
+/** Each writer with the files that it imports or runs, and the first version on which it runs. */
 const writers = [
-  { needs: "storage", writer: "DiskWriter.ts", files: ["Notes.ts"] },
-  { needs: "stores", writer: "WorkWriter.ts", files: ["StoredWork.ts"] },
-  { needs: "node", writer: "raftNode/NodeWriter.ts", files: ["raftNode/StoredApp.ts", "raftNode/StoredMain.ts"] }
+  { since: "0.1.0", writer: "DiskWriter.ts", files: ["Notes.ts"] },
+  { since: "0.3.0", writer: "WorkWriter.ts", files: ["StoredWork.ts"] },
+  { since: "0.6.0", writer: "raftNode/NodeWriter.ts", files: inRaftNode("StoredApp.ts", "StoredMain.ts") },
+  { since: "0.7.0", writer: "raftNode/CrashWriter.ts", files: inRaftNode("CrashingWork.ts") }
 ]
 
-const [release = ""] = process.argv.slice(2)
+const release = releases.find((each) => each === process.argv[2])
+if (release === undefined) throw new Error(`Name one of the releases: ${releases.join(", ")}`)
 const target = mkdtempSync(join(tmpdir(), "disks-"))
 
-for (const { files, needs, writer } of writers) {
-  if (!existsSync(join(unpack(release), "node_modules/@effect-raft", needs))) continue
+for (const { files, since, writer } of writers) {
+  if (!releasesSince(since).includes(release)) continue
   const programs = copyPrograms(release, [writer, ...files].map((name) => join(import.meta.dirname, name)))
   execFileSync(process.execPath, [join(programs, basename(writer)), target], { stdio: "inherit" })
 }

@@ -1,16 +1,12 @@
 /** Runs one task of `StoredApp.ts` in the working directory, and prints its result: `StoredMain.ts TASK [PRICE]`. */
 import { Effect, Logger, type Scope } from "effect"
+import { moveClockToPast } from "./pastClock.ts"
 import * as App from "./StoredApp.ts"
 
 const [task = "", price = "100"] = process.argv.slice(2)
 const onSoleNode = Effect.provide(App.soleNode("data", Number(price)))
 
-// The data is written in the past, so that its delays and occurrences are due on any machine that resumes it.
-if (task.startsWith("write")) {
-  const now = Date.now
-  const offset = now() - Date.UTC(2025, 0, 1)
-  Date.now = () => now() - offset
-}
+if (task.startsWith("write")) moveClockToPast()
 
 const tasks = {
   write: onSoleNode(Effect.scoped(App.write)),

@@ -46,7 +46,13 @@ const assertContinues = ({ isFinished, last, pastRuns, runs }: Resumed["cron"]) 
 }
 
 describe.each(releases.slice(releases.indexOf("8246e2f")))("data that %s wrote through RaftNode", (release) => {
-  const old = join(copyPrograms(release, [current, join(import.meta.dirname, "StoredApp.ts")]), "StoredMain.ts")
+  const old = join(
+    copyPrograms(release, [
+      current,
+      ...["StoredApp.ts", "pastClock.ts"].map((name) => join(import.meta.dirname, name))
+    ]),
+    "StoredMain.ts"
+  )
   const copyOf = (name: "stopped" | "killed" | "pods") =>
     Effect.tap(
       temporaryDirectory,
