@@ -102,5 +102,13 @@ export const memberships: ReadonlyArray<Row> = [
     replace: "entries",
     removes: "withholds command payloads from a witness",
     test: "packages/raft/test/Raft/Raft.disks.search.test.ts"
+  },
+  {
+    name: "first-member-drops-the-others",
+    file: "node/soleMember.ts",
+    find: "others.length > 0 || ",
+    replace: "",
+    removes: "replaces a stored address at startup only in a cluster of one member",
+    test: "packages/node/test/internal/soleMember.test.ts"
   }
 ]

@@ -344,5 +344,21 @@ export const sql: ReadonlyArray<Row> = [
     replace: "rejectionOf(allowed, head, [], \"the member\")",
     removes: "authorizes each statement of `layerClient`",
     test: "packages/sql/test/internal/member/remote/clientConnection.search.test.ts"
+  },
+  {
+    name: "failed-page-hashes-count-as-equal",
+    file: "sql/pageComparison.ts",
+    find: "each === round.own && each !== none",
+    replace: "each === round.own",
+    removes: "compares the rows if no member can hash its pages",
+    test: "packages/sql/test/internal/member/divergence/pageComparison.test.ts"
+  },
+  {
+    name: "last-attempt-leaks-uncommitted-data",
+    file: "sql/clientTransaction.ts",
+    find: "if (end instanceof Conflict && this.mayHaveReadUncommitted) return this.#fail(end)",
+    replace: "",
+    removes: "keeps uncommitted rows out of the error of a transaction's last attempt",
+    test: "packages/sql/test/internal/client/transactions/clientTransaction.test.ts"
   }
 ]

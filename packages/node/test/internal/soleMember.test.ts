@@ -22,3 +22,15 @@ it.effect.each([
       assert.deepStrictEqual((yield* raft.status).members.map(({ address }) => address), [expected])
     })
 )
+
+it.effect("a cluster on loopback addresses keeps its members when one starts on another address", () =>
+  Effect.gen(function*() {
+    const members = [1, 2, 3].map((n) => ({ id: `n${n}`, address: `127.0.0.1:${n}` }))
+    const nodes = yield* TestNodes.make({ ids: [] })
+    for (const { id } of members) yield* nodes.start(id, members)
+    const { raft } = yield* nodes.awaitLeader
+    yield* yield* TestNodes.result(
+      Effect.provideService(Effect.andThen(Raft.ready, SoleMember.moveTo("a.invalid:1")), Raft.Raft, raft)
+    )
+    assert.deepStrictEqual((yield* raft.status).members.map(({ address, id }) => ({ id, address })), members)
+  }))

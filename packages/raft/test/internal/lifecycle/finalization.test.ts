@@ -143,6 +143,18 @@ describe("an upgraded cluster", () => {
       assert.deepStrictEqual([yield* nodes.levels, (yield* nodes.awaitLeader).id], [[1, 1, 1], "n1"])
     }))
 
+  it.effect("without the setting, is not finalized later by a request that has timed out", () =>
+    Effect.gen(function*() {
+      const nodes = yield* start(["n3"], { config: { requestTimeout: 2000 } })
+      yield* nodes.restart("n3")
+      for (const id of ["n2", "n3"]) yield* nodes.network.cut("n1", id)
+      const error = yield* yield* TestNodes.result(Effect.flip(nodes.operator.node("n1").finalize!))
+      assert.strictEqual(error._tag, "Unknown")
+      yield* Effect.all([TestClock.adjust(5000), nodes.network.heal, TestClock.adjust(2000)])
+      yield* yield* TestNodes.result((yield* nodes.awaitLeader).raft.transfer("n1"))
+      assert.deepStrictEqual([yield* nodes.levels, (yield* nodes.awaitLeader).id], [[1, 1, 1], "n1"])
+    }))
+
   it.effect("with the setting, finalizes when its last member is upgraded", () =>
     Effect.gen(function*() {
       const nodes = yield* start(["n2", "n3"], { config: { featureLevel: 2 } })
