@@ -171,7 +171,7 @@ const summary = (figures: Figures): string => {
       "**Random walks**: the engine under random inputs, with all invariants checked",
       tests === undefined ? missing : `${counted(tests, "steps")} steps of ${counted(tests, "walks")} clusters`,
       MeasuredCommit.range(commits.tests),
-      "`pnpm test walk`"
+      "`SEED=1 pnpm test walk`"
     ], [
       "**Golden scripts**: a scenario for one rule, or for one bug found in another implementation",
       tests === undefined ? missing : `${total(tests.scripts)}: [the list](../packages/raft/test/scripts/README.md)`,

@@ -12,7 +12,6 @@ export const tierOf = (file: string): Tier => tiers.find((tier) => file.endsWith
 
 /** The searches whose sample runs in the unit tier, so that `pnpm test` simulates whole clusters too. */
 export const sampledSearches: ReadonlyArray<string> = [
-  "packages/raft/test/engine/walk.search.test.ts",
   "packages/raft/test/simulation.search.test.ts",
   "packages/raft/test/internal/parts/partNode.faults.search.test.ts",
   "packages/sql/test/accounts.search.test.ts",

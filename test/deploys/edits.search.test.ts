@@ -5,6 +5,7 @@
 import { assert, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import { isComplete } from "../fixtures/completeRun.ts"
 import { edits } from "./edits.ts"
 import { rollOut } from "./rollout.ts"
 
@@ -32,14 +33,17 @@ it.effect.each(Object.entries(alone))(
   ([, edit]) => rollOut(edit, { nodes: 1, seed: 1, grows: true })
 )
 
-const drawn = Seeds.several(48, 600).map((seed) => {
+const drawn = Seeds.several(48, 600, 48).map((seed) => {
   const nodes = seed % 2 === 0 ? 1 as const : 3 as const
   const names = Object.keys(nodes === 1 ? alone : edits)
   const name = names[(seed >> 1) % names.length]!
   return { seed, name, nodes, hasSql: seed % 5 < 2, grows: nodes === 1 && seed % 3 > 0, isIdle: seed % 7 < 2 }
 })
 
-it.effect.each(drawn)(
+/** Two consecutive seeds have the same edit. The sample takes one of each pair, on one node and on three in turn. */
+const sample = drawn.slice(0, 2 * Object.keys(alone).length).filter(({ seed }) => seed % 4 === 1 || seed % 4 === 2)
+
+it.effect.each(isComplete ? drawn : sample)(
   "with faults: %j",
   ({ name, ...options }) => rollOut(alone[name]!, { ...options, hasFaults: true })
 )

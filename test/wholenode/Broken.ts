@@ -137,7 +137,7 @@ export const knownSeeds: Readonly<Record<string, number>> = {
   "snapshots are not fsynced": 5,
   "the codec corrupts the last log position in vote requests": 2,
   "followers ignore their lease promise": 2,
-  "leases ignore the wall clock": 5,
+  "leases ignore the wall clock": 4,
   "clock drift exceeds its bound": 1,
   "Unknown is reported as NotLeader": 6,
   "commands are retried after Unknown": 6

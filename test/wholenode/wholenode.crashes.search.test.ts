@@ -5,6 +5,7 @@
  * to the crash.
  */
 import { assert, describe, it } from "@effect/vitest"
+import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import { broken } from "./Broken.ts"
 import * as Plan from "./Plan.ts"
 import { isViolation, type Report, run } from "./Run.ts"
@@ -12,8 +13,8 @@ import type { Variant } from "./Variant.ts"
 
 const seedVariable = process.env["SEED"]
 
-/** Without a seed, only every 15th call is tested, to save time. `pnpm torture` sets seeds. */
-const stride = seedVariable === undefined ? 15 : 1
+/** Only a run with a seed, as in `pnpm torture`, tests every call. */
+const stride = Seeds.amount(15, 1, 45)
 
 /** With the default seed, n1 becomes the leader, rolls WAL segments and takes snapshots. */
 const short = `seed ${
@@ -42,7 +43,7 @@ describe("a one-second run", () => {
   })
 
   it.each(["n1", "n2"])("survives a kill of %s at any scheduler step", (id) => {
-    for (let step = 0; step < 60; step += seedVariable === undefined ? 6 : 1) {
+    for (let step = 0; step < 60; step += Seeds.amount(6, 1, 18)) {
       assertSafe(`at 800 kill ${id} ${step} for 100`)
     }
   })

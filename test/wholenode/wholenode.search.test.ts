@@ -24,12 +24,16 @@ const describeFailure = (report: Report): string => {
 }
 
 describe("whole nodes under injected faults", () => {
-  it.each([Seeds.several(20, 20)])("stay safe and recover, seeds %i to …", (...group) => {
-    for (const seed of group) {
-      const report = correctRun(seed)
-      if (isViolation(report)) assert.fail(`seed ${seed}: ${report.verdict}: ${describeFailure(report)}`)
+  // The first twenty seeds kill named mutants, so the sample has them all.
+  it.each([Seeds.keeping([35, 290, 514, 1064, 1555], Seeds.several(20, 20, 20))])(
+    "stay safe and recover, seeds %i to …",
+    (...group) => {
+      for (const seed of group) {
+        const report = correctRun(seed)
+        if (isViolation(report)) assert.fail(`seed ${seed}: ${report.verdict}: ${describeFailure(report)}`)
+      }
     }
-  })
+  )
 
   it("produce an identical trace from a seed and from its printed plan", () => {
     const reports = Seeds.several(2, 2).map(correctRun)

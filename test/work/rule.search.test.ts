@@ -165,12 +165,12 @@ describe.each(Object.entries(kinds))("%s", (_, kind) => {
   })
 
   test("a run that loses its lease is interrupted, and a warning names it", (trial) =>
-    trial.run({ handler: () => Effect.sleep("10 minutes") }, function*() {
+    trial.run({ handler: () => Effect.sleep("3 minutes") }, function*() {
       yield* trial.cluster.node(trial.runs[0]!.node).isolate
       yield* Effect.sleep("150 seconds")
       assert.deepStrictEqual(trial.endsOf(), ["interrupted", undefined])
       assert.isNotEmpty(trial.logged("Warn", /jobs? (lost its lease|is waiting to reacquire its lock)/))
-      yield* Effect.andThen(trial.cluster.heal, Effect.sleep("10 minutes"))
+      yield* Effect.andThen(trial.cluster.heal, Effect.sleep("3 minutes"))
       assert.deepStrictEqual(trial.endsOf(), ["interrupted", "succeeded"])
     }))
 

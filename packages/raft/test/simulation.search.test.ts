@@ -39,7 +39,7 @@ const assertCorrect = (seed: number, result: ReturnType<typeof run>): void => {
 }
 
 describe("three nodes whose leader is killed ten times", () => {
-  it.each(Seeds.inGroups(Seeds.several(10, 200), 10))(
+  it.each(Seeds.inGroups(Seeds.keeping([5], Seeds.several(10, 200)), 10))(
     "lose no acknowledged write and stay linearizable, seeds %i to …",
     (...group) => {
       for (const seed of group) assertCorrect(seed, first(seed))
@@ -62,7 +62,7 @@ describe("three nodes whose leader is killed ten times", () => {
 })
 
 describe("nodes that join and leave while leaders change and are killed", () => {
-  it.each(Seeds.inGroups(Seeds.several(10, 40), 10))(
+  it.each(Seeds.inGroups(Seeds.several(10, 40, 10), 10))(
     "lose no acknowledged write and stay linearizable, seeds %i to …",
     (...group) => {
       const done: Array<string> = []
@@ -74,7 +74,7 @@ describe("nodes that join and leave while leaders change and are killed", () => 
         }
       }
       // The default seeds cover every kind of change. Other seeds may not.
-      if (!Seeds.areUsual) return
+      if (Seeds.isGiven) return
       for (const kind of ["AddVoter", "AddLearner", "Promote", "Demote", "Remove", "Replace", "Transfer"]) {
         assert.isAtLeast(done.filter((each) => each === kind).length, 1, kind)
       }

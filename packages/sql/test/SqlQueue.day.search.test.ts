@@ -1,4 +1,4 @@
-/** Tests that a virtual day with an idle queue and an hourly cron job writes only for the job's runs. */
+/** Tests that a cluster with an idle queue and an hourly cron job writes only for the job's runs. */
 import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
@@ -6,10 +6,13 @@ import { assert, it } from "@effect/vitest"
 import { Array, Cron, DateTime, Effect, Layer, Schema } from "effect"
 import { Raft, Replicated, ReplicatedCron } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
+import { isComplete } from "../../../test/fixtures/completeRun.ts"
 
 const mails = PersistedQueue.make({ name: "mails", schema: Schema.String })
 
-it.effect("an idle day runs each hourly occurrence, writes little, and leaves the workers ready", () => {
+const idleHours = isComplete ? 24 : 3
+
+it.effect("an idle cluster runs each hourly occurrence, writes little, and leaves the workers ready", () => {
   const hours: Array<number> = []
   const sent: Array<string> = []
   const worker = Effect.flatMap(mails, ({ take }) => Effect.forkScoped(take((to) => Effect.sync(() => sent.push(to)))))
@@ -29,12 +32,12 @@ it.effect("an idle day runs each hourly occurrence, writes little, and leaves th
       const last = leader.run(Raft.Raft.use(({ status }) => Effect.map(status, ({ last }) => last)))
       yield* Effect.sleep("1 minute")
       const before = yield* last
-      yield* Effect.sleep("1 day")
+      yield* Effect.sleep(`${idleHours} hours`)
       const entries = (yield* last) - before
       yield* leader.run(Effect.flatMap(mails, ({ offer }) => offer("ada")))
       yield* Effect.sleep("1 second")
-      assert.deepStrictEqual([hours, sent], [Array.range(1, 24), ["ada"]])
+      assert.deepStrictEqual([hours, sent], [Array.range(1, idleHours), ["ada"]])
       // Each node sends a claim. The winner counts its attempt, records the result and releases the claim.
-      assert.isAtMost(entries, 24 * (3 + 3))
+      assert.isAtMost(entries, idleHours * (3 + 3))
     }))
 })

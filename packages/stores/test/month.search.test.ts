@@ -69,7 +69,7 @@ it.effect("members use no more memory after weeks of steady work than after the 
       return yield* size
     })
     const first = yield* days(1)
-    const last = yield* days(Seeds.amount(4, 29))
+    const last = yield* days(Seeds.amount(4, 29, 1))
     assert.strictEqual(sent.length, time)
     assert.isBelow(last, first + 100, "some numbers have more digits")
   }).pipe(Effect.scoped, Effect.provide(stores)))

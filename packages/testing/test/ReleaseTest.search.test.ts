@@ -3,6 +3,7 @@ import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Exit, HashMap, Schema } from "effect"
 import { Locks, Replicated } from "effect-raft"
+import { sampleOf } from "../../../test/fixtures/completeRun.ts"
 
 const { Int, optionalKey, Record, String: Text, Struct } = Schema
 
@@ -302,8 +303,8 @@ describe("a payload that the old version rejects", () => {
     "a tuple element": (key, v) => Schema.Tuple([Schema.Literal(key), v])
   }
   const keys = ["a", "b", "c", "d"]
-  const unions = Object.entries(members).flatMap(([name, member]) =>
-    keys.map((changed): [string, Codec, Codec] => [
+  const unions = Object.entries(members).flatMap(([name, member], at) =>
+    sampleOf(keys, keys.length, at).map((changed): [string, Codec, Codec] => [
       `a longer string in member ${changed} of a union that is discriminated by ${name}`,
       Schema.Union(keys.map((key) => member(key, short))),
       Schema.Union(keys.map((key) => member(key, key === changed ? long : short)))

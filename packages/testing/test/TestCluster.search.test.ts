@@ -96,7 +96,7 @@ describe("a service on a cluster with faults", () => {
 
   it("stays linearizable under every kind of fault", () => {
     const kinds = new Set<string>()
-    const free = Seeds.first + Seeds.amount(4, 20)
+    const free = Seeds.first + Seeds.amount(4, 20, 1)
     const isDone = (seed: number) => seed >= free && kinds.size === Nemesis.all.length
     // Each run injects only some kinds, so later runs prefer the kinds not seen yet.
     for (let seed = Seeds.first; !isDone(seed) && seed < Seeds.first + 100; seed++) {

@@ -3,6 +3,7 @@ import { Nemesis, TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Random, Schema } from "effect"
 import { Replicated } from "effect-raft"
+import { ifComplete } from "../../../test/fixtures/completeRun.ts"
 
 class Links extends Replicated.Service<Links>()("test/Links", {
   state: Schema.Record(Schema.String, Schema.Finite),
@@ -52,14 +53,17 @@ const subjectOf = (grace: number) => ({
     links[action._tag](action)
 })
 
-it.each([1, 2, 3])("a model that expires links accepts a correct service under faults: seed %d", (seed) => {
-  const report = TestCluster.run(subjectOf(0), { seed, outside: 1 })
-  assert.strictEqual(report.verdict, "good", report.why)
-  const redeemed = report.operations.flatMap(({ action, outcome }) =>
-    action._tag === "Redeem" && outcome._tag === "Ok" ? [outcome.result] : []
-  )
-  assert.includeMembers(redeemed, [true, false])
-})
+it.each([1, ...ifComplete(2, 3)])(
+  "a model that expires links accepts a correct service under faults: seed %d",
+  (seed) => {
+    const report = TestCluster.run(subjectOf(0), { seed, outside: 1 })
+    assert.strictEqual(report.verdict, "good", report.why)
+    const redeemed = report.operations.flatMap(({ action, outcome }) =>
+      action._tag === "Redeem" && outcome._tag === "Ok" ? [outcome.result] : []
+    )
+    assert.includeMembers(redeemed, [true, false])
+  }
+)
 
 it("a model that expires links finds a service that expires them late, and shows the times", () => {
   const report = TestCluster.run(subjectOf(20), { seed: 1 })

@@ -1,13 +1,14 @@
 /** Tests a cron job while random nodes are killed. */
 import { assert, it } from "@effect/vitest"
 import { Array, Effect, Random } from "effect"
+import { ifComplete } from "../../../../test/fixtures/completeRun.ts"
 import { ids, scenario, until } from "../clusters/CronCluster.ts"
 
 const pause = Effect.flatMap(Random.nextIntBetween(0, 90_000), Effect.sleep)
 const job = { catchUp: "all", work: Effect.sleep("25 seconds") } as const
 const rounds = 10
 
-it.effect.each([1, 2, 3])(
+it.effect.each([1, ...ifComplete(2, 3)])(
   "no occurrence is missed under kills, run %i",
   () =>
     Effect.flatMap(Random.nextIntBetween(1, 1_000_000), (seed) =>

@@ -33,12 +33,12 @@ const countsOf = (reports: ReadonlyArray<Walk.Report>, steps: number): Record<st
 
 /** Asserts that the default seeds hit a case often enough to test it. Other seeds may hit it less often. */
 const reaches = (found: number, min: number): void => {
-  if (Seeds.areUsual) assert.isAbove(found, min)
+  if (!Seeds.isGiven) assert.isAbove(found, min)
 }
 
 describe("a cluster", () => {
   it("stays safe and recovers under message loss, duplication, slow disks and crashes: short walks", ({ task }) => {
-    const reports = walk(Seeds.amount(100, 500, 5), 300)
+    const reports = walk(Seeds.amount(100, 500), 300)
     task.meta.counts = countsOf(reports, 300)
 
     // A walk can only test the cases that it hits.
@@ -51,7 +51,7 @@ describe("a cluster", () => {
   })
 
   it("stays safe and recovers: long walks", ({ task }) => {
-    const reports = walk(Seeds.amount(30, 150, 2), 1500)
+    const reports = walk(Seeds.amount(30, 150), 1500)
     task.meta.counts = countsOf(reports, 1500)
 
     reaches(sum(reports, "committed"), 300)
@@ -67,7 +67,7 @@ describe("a cluster", () => {
 
 describe("a cluster whose members change", () => {
   it("stays safe, completes or reverts every change, and recovers: short walks", ({ task }) => {
-    const reports = managed(Seeds.amount(120, 600, 5), 300)
+    const reports = managed(Seeds.amount(120, 600), 300)
     task.meta.counts = countsOf(reports, 300)
 
     reaches(sum(reports, "changed"), 60)
@@ -77,7 +77,7 @@ describe("a cluster whose members change", () => {
   })
 
   it("stays safe, completes or reverts every change, and recovers: long walks", ({ task }) => {
-    const reports = managed(Seeds.amount(20, 100, 2), 2000)
+    const reports = managed(Seeds.amount(20, 100), 2000)
     task.meta.counts = countsOf(reports, 2000)
 
     reaches(sum(reports, "changed"), 10)

@@ -4,6 +4,7 @@ import { Deferred, Effect, Fiber, Stream } from "effect"
 import { Failed, StorageError } from "effect-raft/Storage"
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
+import { isComplete } from "../../../../../test/fixtures/completeRun.ts"
 import { Disk } from "../../../src/internal/disk/disk.ts"
 import type { File, OnEventLoop } from "../../../src/internal/disk/file.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
@@ -169,7 +170,7 @@ describe("a disk with short writes", () => {
             return first === undefined ? Effect.succeed(0) : file.write([first.subarray(0, maxBytes)], position)
           }
         }))
-        const large = write({ entries: commands(5, 3, "x".repeat(10_000), "y") })
+        const large = write({ entries: commands(5, 3, "x".repeat(isComplete || maxBytes > 1 ? 10_000 : 500), "y") })
 
         yield* live({ directory, disk }, (storage) => storage.write([...writes, large]))
 

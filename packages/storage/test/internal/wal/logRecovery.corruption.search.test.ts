@@ -5,6 +5,7 @@ import * as Entries from "effect-raft/Entries"
 import { type Identity, type StorageWrite } from "effect-raft/Storage"
 import { statSync } from "node:fs"
 import { crc32 } from "node:zlib"
+import { ifComplete } from "../../../../../test/fixtures/completeRun.ts"
 import * as Seeds from "../../../../raft/test/fixtures/Seeds.ts"
 import * as SegmentHeader from "../../../src/internal/wal/segmentHeader.ts"
 import * as WalRecord from "../../../src/internal/wal/walRecord.ts"
@@ -96,7 +97,7 @@ const recorded = Effect.gen(function*() {
 })
 
 describe("corruption in the middle of a log", () => {
-  for (const mask of [0x01, 0x80, 0xff]) {
+  for (const mask of [0x01, ...ifComplete(0x80, 0xff)]) {
     it.effect(`is reported at any offset, with its location and the loss, and no file changes (bits ${mask.toString(2)})`, () =>
       Effect.gen(function*() {
         const { bytes, directory, endOf } = yield* recorded

@@ -4,6 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Context, Duration, Effect, Exit, Layer, Schema } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { KeyValueStore, Persistable, Persistence } from "effect/persistence"
+import { isComplete } from "../../../../../test/fixtures/completeRun.ts"
 import * as OneFault from "../../../../raft/test/fixtures/OneFault.ts"
 import * as Caches from "../../../src/internal/keyValue/backingPersistence.ts"
 import { Keys } from "../../../src/internal/keyValue/keysService.ts"
@@ -58,7 +59,7 @@ for (const [name, layer] of Object.entries(layers)) {
         const persistence = yield* Persistence.Persistence
         const stores = yield* Effect.forEach(["a", "a:", "a:b"], (storeId) => persistence.make({ storeId }))
         for (const [index, store] of stores.entries()) yield* store.set(one, Exit.succeed(String(index)))
-        yield* Effect.sleep("10 days")
+        yield* Effect.sleep(isComplete ? "10 days" : "25 hours")
         const [first = assert.fail(), ...others] = stores
         yield* first.clear
         assert.isUndefined(yield* first.get(one))

@@ -37,7 +37,7 @@ const walk = Effect.fnUntraced(function*(wrong: ReadonlyArray<string>) {
   assert.strictEqual((yield* cluster.alarms).length > 0, wrong.length > 0)
 })
 
-it.effect.each(Seeds.several(8, 100).map((seed, i) => ({ seed, wrong: [3, 1, 3, 1, 0][i % 5] })))(
+it.effect.each(Seeds.several(8, 100, 5).map((seed, i) => ({ seed, wrong: [3, 1, 3, 1, 0][i % 5] })))(
   "a connected quorum accepts writes with $wrong wrong states (seed $seed)",
   ({ seed, wrong }) => walk(ids.slice(0, wrong)).pipe(Random.withSeed(seed), Effect.provide(Logger.layer([])))
 )

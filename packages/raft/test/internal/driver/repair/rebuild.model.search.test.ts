@@ -205,7 +205,7 @@ const oneRecovery = Effect.fnUntraced(function*(cluster: Cluster) {
   assert.strictEqual(disks.get(survivor)!.part.discards, 0)
 })
 
-const seeds = Seeds.several(12, 150)
+const seeds = Seeds.several(12, 150, 5)
 
 /** With these seeds, a snapshot replaces the last correct state, and a `verify` must detect the error first. */
 const laggingSeeds = [1014, 1152]
@@ -216,7 +216,7 @@ const laggingSeeds = [1014, 1152]
  */
 const limitSeeds = [691_108, 48, 292_218]
 
-it.effect.each([...new Set([...seeds, ...laggingSeeds, ...limitSeeds])])(
+it.effect.each(Seeds.keeping([...laggingSeeds, ...limitSeeds], seeds))(
   "a wrong state is repaired, and survives in no snapshot (seed %i)",
   (seed) =>
     simulate(
@@ -242,7 +242,7 @@ it.effect.each(ties)(
 /** With these seeds, the returning node has a replay baseline among the dropped entries. */
 const droppedBaselineSeeds = [691_067, 691_076]
 
-it.effect.each([...new Set([...seeds, ...droppedBaselineSeeds])])(
+it.effect.each(Seeds.keeping(droppedBaselineSeeds, seeds))(
   "a node that is added again after a disaster recovery serves no dropped command (seed %i)",
   (seed) => simulate(seed, { cannotCompare: seed % 4 !== 0, isVolatile: seed % 11 === 0 }, oneRecovery)
 )

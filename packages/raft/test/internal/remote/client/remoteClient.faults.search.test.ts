@@ -134,7 +134,7 @@ const run = Effect.fnUntraced(function*(seed: number) {
 it.effect("a command is applied at most once, in order, and consistently with its reported outcome", () =>
   Effect.gen(function*() {
     const sums = { ok: 0, rejected: 0, unknown: 0 }
-    for (let seed = Seeds.first; seed < Seeds.first + Seeds.amount(40, 400); seed++) {
+    for (const seed of Seeds.keeping([695_762], Seeds.several(40, 400, 40))) {
       const { ok, rejected, unknown } = yield* Effect.scoped(run(seed))
       sums.ok += ok
       sums.rejected += rejected

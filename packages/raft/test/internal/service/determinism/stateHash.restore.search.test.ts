@@ -6,6 +6,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, HashMap, Logger, Option, Result, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
+import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
 
 type Machine = StateMachine["Service"]
 
@@ -139,7 +140,7 @@ const check = Effect.fnUntraced(function*(
 
 const show = (_: string, value: unknown) => typeof value === "bigint" ? `${value}n` : value
 
-for (const [name, valid] of Object.entries(cases)) {
+for (const [position, [name, valid]] of Object.entries(cases).entries()) {
   for (const [title, each] of [[name, valid], [`${name} beside an invalid field`, besideInvalid(valid)]] as const) {
     it.effect(`a restored member equals a running member: ${title}`, () =>
       Effect.gen(function*() {
@@ -149,10 +150,13 @@ for (const [name, valid] of Object.entries(cases)) {
             [first, "Set", ...new Set<Rule>([second, "current"]), "Copy"] as const
           )
         )
-        for (const origin of origins) {
+        const rollback = ["current", "legacy", "Copy", "Set", "current", "Copy"] as const
+        for (const [at, origin] of origins.entries()) {
           const service = serviceOf(each, origin)
-          for (const log of logs) yield* check(each, origin, service, log)
-          yield* check(each, origin, service, ["current", "legacy", "Copy", "Set", "current", "Copy"])
+          // In the sample, each case still meets every origin and every log.
+          for (const log of sampleOf([...logs, rollback], origins.length, position + at)) {
+            yield* check(each, origin, service, log)
+          }
         }
       }).pipe(Effect.provide(Logger.layer([]))))
   }

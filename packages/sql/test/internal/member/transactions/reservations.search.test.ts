@@ -7,6 +7,7 @@ import { Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { vi } from "vitest"
+import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
 import { withPurpose } from "../../../../src/internal/client/connection/sqlClient.ts"
 import { WriteBarrier } from "../../../../src/internal/member/transactions/writeBarrier.ts"
 import { encodeV2 } from "../../../../src/internal/statements/protocol/commandCodec.ts"
@@ -14,7 +15,7 @@ import { encodeV2 } from "../../../../src/internal/statements/protocol/commandCo
 type Cluster = TestCluster.ScenarioCluster<SqlClient.SqlClient>
 
 const ids = ["n1", "n2", "n3"]
-const seeds = [0, 1].map((offset) => Number(process.env["SEED"] ?? 1) + offset)
+const seeds = Seeds.several(2, 2)
 
 /** A reordered message can need a retransmission, which the default timers of a scenario delay by seconds. */
 const config = { electionTimeout: 400, heartbeatInterval: 100 }

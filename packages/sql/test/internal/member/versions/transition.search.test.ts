@@ -1,6 +1,7 @@
 /** Rolling upgrades and rollbacks of SQLite under load, in a seeded order. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Random } from "effect"
+import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
 import { inVirtualTime, makeCluster } from "./mixedCluster.ts"
 
 const shapes = [["n1", "n2", "n3"], ["n1", "n2", "w"], ...process.env["SEED"] ? [["n1", "n2", "n3", "n4", "n5"]] : []]
@@ -10,7 +11,7 @@ const cases = shapes.flatMap((ids, shape) =>
   [0, 0.05, 1].map((differing, at) => ({ ids, differing, isShared: (shape + at) % 2 === 1 }))
 )
 
-it.effect.each(cases)(
+it.effect.each(sampleOf(cases, 2))(
   "every acknowledged result stays: %j",
   ({ differing, ids, isShared }) =>
     inVirtualTime(Effect.gen(function*() {

@@ -1,6 +1,7 @@
 /** FTS5 tables with the `content` option behave as in plain SQLite, whatever else a member's connection has run. */
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
+import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
 import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
 import type { Result } from "../../../../src/internal/sqlite/database/committedBatch.ts"
 import { findCorruption } from "../../../../src/internal/sqlite/files/integrity.ts"
@@ -150,5 +151,5 @@ it.each([
   "content = ''",
   "content = '', contentless_delete = 1"
 ])("members agree with each other and with plain SQLite: %s", (options) => {
-  for (const seed of Seeds.several(3, 20)) run(seed, options, seed % 3 > 0)
+  for (const seed of sampleOf(Seeds.several(3, 20, 3), 2)) run(seed, options, seed % 3 > 0)
 })

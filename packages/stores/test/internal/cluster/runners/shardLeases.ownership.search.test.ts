@@ -4,6 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Logger, Option, Random, type Scope } from "effect"
 import { Busy, Unknown } from "effect-raft/RaftError"
 import { RunnerAddress, RunnerHealth, Runners, RunnerStorage, ShardId, Sharding, ShardingConfig } from "effect/cluster"
+import { ifComplete } from "../../../../../../test/fixtures/completeRun.ts"
 import * as Cluster from "../../../../src/internal/cluster/layer.ts"
 import { Mailboxes } from "../../../../src/internal/cluster/service/mailboxesService.ts"
 import * as TestStores from "../../../TestStores.ts"
@@ -115,7 +116,9 @@ const simulate = Effect.fnUntraced(function*(client: Client, maxDelay: number, h
 })
 
 const { SEED } = process.env
-const seeds = SEED === undefined ? ["1", "2"] : Array.from({ length: 20 }, (_, index) => `${SEED} ${index}`)
+const seeds = SEED === undefined
+  ? ["1", ...ifComplete("2")]
+  : Array.from({ length: 20 }, (_, index) => `${SEED} ${index}`)
 
 describe.each(seeds)("no singleton runs twice, and all run after the faults end: seed %s", (seed) => {
   const test = (name: string, run: (client: Client) => Effect.Effect<void, never, Scope.Scope>) =>

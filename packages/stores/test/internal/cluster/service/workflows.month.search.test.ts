@@ -1,5 +1,6 @@
 /**
- * A month of steady work, or nine days without `SEED`. The cluster stores no more at the end than after the first days.
+ * A month of steady work, or a few days without `SEED`. The cluster stores no more at the end than after the first
+ * days.
  */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
@@ -70,7 +71,7 @@ it.effect("weeks of workflows with timers and of cron jobs do not grow the state
       return yield* mailboxes.Size()
     })
     const [first = assert.fail(), ...others] = yield* Effect.forEach(
-      Array.from({ length: Seeds.amount(3, 11) }, (_, number) => String(number)),
+      Array.from({ length: Seeds.amount(3, 11, 2) }, (_, number) => String(number)),
       threeDays
     )
     assert.isAtMost(Math.max(...others), first)
