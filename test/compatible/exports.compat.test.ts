@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { releases, results, unpack } from "../released/Release.ts"
+import { partnersSince, releasesSince, results, unpack } from "../released/Release.ts"
 import { installCurrent } from "./CurrentPackages.ts"
 import { compare } from "./Surface.ts"
 
@@ -23,8 +23,8 @@ const added = [
   "\"maxClients\""
 ]
 
-/** Allowed differences, each with its reason. */
-const accepted = [
+/** Allowed differences from the releases before 0.7.0, each with its reason. */
+const acceptedBefore070 = [
   // Only `Replicated.Service` creates these classes. Their functions have gained arguments, and may return more.
   /Replicated(?::|\.)? ?ServiceClass cannot be constructed as before\. Type 'Functions<D>'/,
   // Only the package creates the stores' services, which have gained commands. Applications just pass them to a node.
@@ -71,7 +71,8 @@ const sample = (folder: string, files: Readonly<Record<string, string>>): string
 }
 
 describe("exports", () => {
-  it.each(releases)("are compatible with %s", (release) => {
+  // Each release has passed this test with the one before it.
+  it.each(partnersSince("0.1.0"))("are compatible with %s", (release) => {
     const old = unpack(release)
     const current = join(work, release, "current")
     installCurrent(current)
@@ -89,6 +90,7 @@ describe("exports", () => {
     const packages = globSync("{effect-raft,@effect-raft/*}", { cwd: join(old, "node_modules") })
     assert.isAtLeast(packages.length, 5)
     const problems = compare(packages, old, current, join(work, release, "packages"))
+    const accepted = releasesSince("0.7.0").includes(release) ? [] : acceptedBefore070
     assert.strictEqual(problems.filter((problem) => !accepted.some((each) => each.test(problem))).join("\n"), "")
   })
 

@@ -13,7 +13,7 @@ import { bundlePrograms } from "../fixtures/bundle.ts"
 import { withoutRoutine } from "../fixtures/printed.ts"
 import { isServer, runServer } from "../guide/servers.ts"
 import { environment, isSuite, withFreePorts, withoutRaces } from "../guide/snippets.ts"
-import { releases, results, root, tsc, unpack } from "../released/Release.ts"
+import { releases, releasesSince, results, root, tsc, unpack } from "../released/Release.ts"
 import { compilerOptions, installBundled } from "./CurrentPackages.ts"
 
 const work = join(results, "compatible", "programs")
@@ -73,22 +73,34 @@ for (const release of releases) {
 }
 
 // `DrizzlePromise` and the guides since 0.6.0 use stable Drizzle. The guide of 0.5.0 uses the project's prerelease.
-for (const folder of ["node_modules/@effect-raft/sql", ...releases.slice(releases.indexOf("8246e2f"))]) {
+for (const folder of ["node_modules/@effect-raft/sql", ...releasesSince("0.6.0")]) {
   linkStableDrizzle(join(work, folder))
 }
 
-/** The snippets that are not in the current guide, deduplicated. */
-const programs = releases.flatMap((release) =>
+/** The snippets of all releases, deduplicated. */
+const snippets = releases.flatMap((release) =>
   readdirSync(join(work, release, "guide"))
     .map((name) => ({ name: `${release}-${basename(name, ".ts")}`, file: join(work, release, "guide", name) }))
     .map((program) => ({ ...program, text: readFileSync(program.file, "utf8") }))
-    .filter(({ text }) => !current.includes(codeOf(text)))
 ).filter(({ text }, index, all) => all.findIndex((other) => codeOf(other.text) === codeOf(text)) === index)
+
+const contentOf = (folder: string): string =>
+  globSync(join(folder, "**/*.ts")).sort().map((file) => codeOf(readFileSync(file, "utf8"))).join("")
+
+/** The folders of the examples of all releases, deduplicated. */
+const examples = new Map(
+  releases.flatMap((release) => globSync(join(work, release, "examples/*"))).map((
+    folder
+  ) => [contentOf(folder), folder])
+).values()
+
+const programs = snippets.filter(({ text }) => !current.includes(codeOf(text)))
 
 it("the examples and snippets of all released versions compile", () => {
   // Some snippets run in a browser.
   const options = { ...compilerOptions, lib: [...compilerOptions.lib, "DOM", "DOM.Iterable"] }
-  const configuration = { compilerOptions: options, include: releases, exclude: neverCompiled }
+  const include = [...examples, ...snippets.map(({ file }) => file)]
+  const configuration = { compilerOptions: options, include, exclude: neverCompiled }
   writeFileSync(join(work, "tsconfig.json"), JSON.stringify(configuration))
   assert.strictEqual(tsc(["-p", "."], work), "")
 })

@@ -7,19 +7,15 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Schema, Stream } from "effect"
 import * as Current from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
-import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import { inspect } from "node:util"
 import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
-import { releases, unpack } from "../released/Release.ts"
+import { importModule, partnersSince } from "../released/Release.ts"
 import { randomOf, schemaOf, valueOf } from "./RandomStates.ts"
 
-const versions = await Promise.all(
-  releases.slice(releases.indexOf("0f91b06")).map(async (release) => {
-    const module = join(unpack(release), "node_modules/effect-raft/dist/Replicated.js")
-    const released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(module).href)
-    return { release, released }
-  })
+const libraries = await Promise.all(
+  ["0f91b06" as const, ...partnersSince("0.5.0")].map(async (release) => (
+    { release, released: await importModule<typeof Current>(release, "effect-raft/dist/Replicated.js") }
+  ))
 )
 
 /** Builds state machines with the given version. The command `Become` sets the state to the value under test. */
@@ -65,7 +61,7 @@ const nodeOf = Effect.fnUntraced(function*(replicated: typeof Current, schema: S
   })
 })
 
-it.effect.each(versions.flatMap((version) => Seeds.several(1, 20).map((seed) => ({ ...version, seed }))))(
+it.effect.each(libraries.flatMap((library) => Seeds.several(1, 20).map((seed) => ({ ...library, seed }))))(
   "new states get the same result as in $release, seed $seed",
   ({ release, released, seed }) =>
     Effect.gen(function*() {

@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { busyMachine } from "../fixtures/busyMachine.ts"
+import { isComplete } from "../fixtures/completeRun.ts"
 import { results } from "../released/Release.ts"
 import { until } from "./Balancer.ts"
 import * as Events from "./Events.ts"
@@ -27,17 +28,20 @@ const optionsOf = (name: string, events: ReadonlyArray<Events.Name>): Routine.Op
   limitMillis: 300_000
 })
 
+/** A deploy includes a rolling restart, and `node` needs another runtime. */
+const names = Events.names.filter((name) => isComplete || (name !== "restart" && name !== "node"))
+
 it.live(
   "no routine operation fails a request, loses or doubles a write, or repeats a job",
   () =>
     Effect.gen(function*() {
-      const options = optionsOf("short", Events.names)
+      const options = optionsOf("short", names)
       const { cluster, events } = yield* Routine.prepare(options)
       const rows = yield* Load.during(cluster, events, options)
       yield* Effect.log(`\n${Report.tableOf(rows)}`)
 
       assert.strictEqual(rows.flatMap(Report.faultsOf).join("\n"), "", `logs: ${options.logs}`)
-      assert.sameMembers(rows.map(({ event }) => event), [...Events.names])
+      assert.sameMembers(rows.map(({ event }) => event), names)
       for (const { event, requests } of rows) assert.isNotEmpty(requests, event)
       const keys = rows.flatMap(({ atShutdown }) => atShutdown)
       assert.includeMembers(keys.map((key) => key.split("-")[0]), ["job", "sqlJob"], "the shutdowns met running jobs")

@@ -6,15 +6,14 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Equal, Logger } from "effect"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
-import { copyPrograms, latest, versions } from "../released/Release.ts"
+import { importProgram, latest, type Release, versions } from "../released/Release.ts"
 import { pick, type Random, randomOf } from "./Generated.ts"
 import * as Current from "./Member.ts"
 
-const files = ["Classes.ts", "Generated.ts", "Member.ts"].map((name) => join(import.meta.dirname, name))
-const load = (release: string): Promise<typeof Current> =>
-  import(/* @vite-ignore */ pathToFileURL(join(copyPrograms(release, files), "Member.ts")).href)
+const imported = ["Classes.ts", "Generated.ts"].map((name) => join(import.meta.dirname, name))
+const load = (release: Release) =>
+  importProgram<typeof Current>(release, join(import.meta.dirname, "Member.ts"), ...imported)
 
 /** Release 0.5.0, the only one here whose states may differ from this version's. */
 const Older = await load("159a3f6")
@@ -126,7 +125,9 @@ it.effect.each(Seeds.several(1, 5))(
   (seed) =>
     Effect.gen(function*() {
       const events: Array<string> = []
-      for (let round = 0; round < 360; round++) events.push(...yield* replay(Older, seed, round))
+      for (let round = 0; round < Seeds.amount(360, 360, 120); round++) {
+        events.push(...yield* replay(Older, seed, round))
+      }
       assert.includeMembers(events, ["kept", "failed", "swapped", "ahead"])
     }).pipe(Effect.provide(Logger.layer([])))
 )
@@ -136,7 +137,9 @@ it.effect.each(Seeds.several(1, 5))(
   (seed) =>
     Effect.gen(function*() {
       const events: Array<string> = []
-      for (let round = 0; round < Seeds.amount(120, 360); round++) events.push(...yield* replay(Latest, seed, round))
+      for (let round = 0; round < Seeds.amount(120, 360, 60); round++) {
+        events.push(...yield* replay(Latest, seed, round))
+      }
       assert.includeMembers(events, ["kept", "failed", "swapped"])
     }).pipe(Effect.provide(Logger.layer([])))
 )

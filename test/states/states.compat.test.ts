@@ -14,7 +14,7 @@ const release = process.env["RELEASE"]
 const files = ["Generated.ts", "Replica.ts"].map((name) => join(import.meta.dirname, name))
 const program = join(release === undefined ? import.meta.dirname : copyPrograms(release, files), "Replica.ts")
 
-const schemas = Seeds.amount(120, 600)
+const schemas = Seeds.amount(120, 600, 50)
 
 const replica = async (seed: number, interval: number, switches = 0): Promise<ReadonlyArray<ReadonlyArray<Step>>> => {
   const args = [program, ...[seed, schemas, interval, switches].map(String)]

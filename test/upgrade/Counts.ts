@@ -2,7 +2,7 @@
  * A service that records the numbers applied for each client, and its client layers. `NextCounts`, the next version of
  * the service, adds a field and a command.
  *
- * This file also runs against released versions of effect-raft: see `mixed.compat.test.ts`. It imports individual
+ * This file also runs against released versions of effect-raft: see `faults.compat.test.ts`. It imports individual
  * modules, which halves the startup time.
  */
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"

@@ -4,11 +4,11 @@
 import { assert } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import { isDeepStrictEqual } from "node:util"
 import { type KvCluster, waitTimeout } from "../fixtures/KvCluster.ts"
 import { programOf } from "../fixtures/programs.ts"
-import { copyPrograms } from "../released/Release.ts"
+import { bundleProgram } from "../released/bundleProgram.ts"
+import { importProgram, type Release } from "../released/Release.ts"
 import * as Current from "./Counts.ts"
 
 const here = import.meta.dirname
@@ -17,11 +17,10 @@ const here = import.meta.dirname
 export const current = { launch: { program: programOf("member") }, service: Current }
 
 /** Loads the equivalent of `current` for a released version. */
-export const load = async (release: string): Promise<typeof current> => {
-  const programs = copyPrograms(release, ["Counts.ts", "Member.ts"].map((name) => join(here, name)))
-  const service: typeof Current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "Counts.ts")).href)
-  return { launch: { program: join(programs, "Member.ts") }, service }
-}
+export const load = async (release: Release): Promise<typeof current> => ({
+  launch: { program: await bundleProgram(release, join(here, "Member.ts"), join(here, "Counts.ts")) },
+  service: await importProgram<typeof Current>(release, join(here, "Counts.ts"))
+})
 
 export const transports = ["client", "clientHttp"] as const
 

@@ -1,6 +1,6 @@
 /**
  * Starts a member with SQL, with typed services or with both, in this process. Tests also run a copy of this file
- * against a released version, which supports only one kind per node.
+ * against released versions, of which 0.4.0 supports only one kind per node.
  */
 import * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"

@@ -7,10 +7,10 @@ import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
-import { bundlePrograms } from "../fixtures/bundle.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
-import { programOf } from "../fixtures/programs.ts"
-import { copyPrograms, results } from "../released/Release.ts"
+import { programOf, sources } from "../fixtures/programs.ts"
+import { bundleProgram } from "../released/bundleProgram.ts"
+import type { Release } from "../released/Release.ts"
 import type { Settings } from "./ShopLoad.ts"
 
 export const start = Effect.fnUntraced(function*(program: string, settings: Settings) {
@@ -56,18 +56,10 @@ interface Programs {
 }
 
 /** Bundles a program with the packages of a release, and with those of this version. */
-export const programsOf = async (release: string, name: "Shop" | "ShopOnRaftNode"): Promise<Programs> => {
-  const files = [`${name}.ts`, "ShopLoad.ts"].map((file) => join(import.meta.dirname, file))
-  const bundle = async (version: string, sources: string) => {
-    const folder = join(results, "upgrade", name, version)
-    await bundlePrograms({ main: join(sources, `${name}.ts`) }, folder)
-    return join(folder, "main.mjs")
-  }
-  return {
-    old: await bundle(release, copyPrograms(release, files)),
-    current: await bundle("current", import.meta.dirname)
-  }
-}
+export const programsOf = async (release: Release, name: "shop" | "shopOnRaftNode"): Promise<Programs> => ({
+  old: await bundleProgram(release, sources[name], join(import.meta.dirname, "ShopLoad.ts")),
+  current: programOf(name)
+})
 
 /** Starts the members on the old version, and a client on each version. */
 export const make = Effect.fnUntraced(function*(

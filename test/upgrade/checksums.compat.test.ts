@@ -10,6 +10,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { join } from "node:path"
 import { effectRaft } from "../../packages/cli/test/Directory.ts"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { ifComplete } from "../fixtures/completeRun.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { copyPrograms } from "../released/Release.ts"
 import { node, nodeVersions } from "../runtimes/binaries.ts"
@@ -70,7 +71,7 @@ it.live.each([["files", false], ["sqlite", true]] as const)(
     }).pipe(quiet)
 )
 
-it.live.each([["files", true], ["sqlite", false]] as const)(
+it.live.each(ifComplete<readonly [Settings["storage"], boolean]>(["files", true], ["sqlite", false]))(
   "a new member installs the snapshot of a leader on 0.5.0 (%s, with locks: %s)",
   ([storage, hasLocks]) =>
     Effect.gen(function*() {

@@ -1,15 +1,11 @@
-/** Tests fast failover and leases in clusters that have members of 0f91b06 in each role. */
+/** Tests fast failover and leases in clusters that have members of a release in each role. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Layer, Logger } from "effect"
 import { Raft } from "effect-raft"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
-import { copyPrograms } from "../released/Release.ts"
+import { importProgram, partnersSince } from "../released/Release.ts"
 import * as current from "./Tally.ts"
-
-const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "Tally.ts")])
-const older: typeof current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "Tally.ts")).href)
 
 const { Tally } = current
 const electionTimeout = 500
@@ -18,8 +14,9 @@ const followers = ["n2", "n3"]
 const count = Tally.use(({ Count }) => Count())
 const leaseRead = Tally.use(({ Total }) => Total({}, { consistency: "lease" }))
 
-/** Runs `body` on a cluster that n1 leads, and in which the nodes `olderIds` run the older version. */
+/** Runs `body` on a cluster that n1 leads, and in which the nodes `olderIds` run the version `older`. */
 const scenario = <E>(
+  older: typeof current,
   olderIds: ReadonlyArray<string>,
   body: (cluster: TestCluster.ScenarioCluster<current.Tally>) => Effect.Effect<void, E>
 ) =>
@@ -35,9 +32,16 @@ const scenario = <E>(
     { config: { electionTimeout, heartbeatInterval: 75 }, members: { n1: { priority: 2 } } }
   )
 
-describe.each([[["n1"]], [["n2"]], [["n1", "n3"]], [["n2", "n3"]]])("if %j run an older version", (olderIds) => {
+const clusters = partnersSince("0.4.0").flatMap((release) =>
+  [["n1"], ["n2"], ["n1", "n3"], ["n2", "n3"]].map((olderIds) => ({ olderIds, release }))
+)
+
+describe.each(clusters)("if $olderIds run $release", async ({ olderIds, release }) => {
+  const older = await importProgram<typeof current>(release, join(import.meta.dirname, "Tally.ts"))
+
   it.effect("a leader that is falsely reported down serves no stale lease read", () =>
     scenario(
+      older,
       olderIds,
       Effect.fnUntraced(function*({ network, node }) {
         assert.strictEqual(yield* node("n1").run(leaseRead), 0)
@@ -53,6 +57,7 @@ describe.each([[["n1"]], [["n2"]], [["n1", "n3"]], [["n2", "n3"]]])("if %j run a
 
   it.effect("a killed leader is replaced within the usual time", () =>
     scenario(
+      older,
       olderIds,
       Effect.fnUntraced(function*({ node }) {
         const began = yield* Clock.currentTimeMillis
@@ -60,8 +65,8 @@ describe.each([[["n1"]], [["n2"]], [["n1", "n3"]], [["n2", "n3"]]])("if %j run a
 
         assert.strictEqual(yield* node("n2").run(count), 1)
 
-        // Older followers wait one more election timeout, because n1 has a higher priority.
-        const timeouts = followers.every((id) => olderIds.includes(id)) ? 3.2 : 1.2
+        // Followers on 0.4.0 wait one more election timeout, because n1 has a higher priority.
+        const timeouts = release === "0f91b06" && followers.every((id) => olderIds.includes(id)) ? 3.2 : 1.2
         assert.isBelow((yield* Clock.currentTimeMillis) - began, timeouts * electionTimeout)
       })
     ))

@@ -4,9 +4,10 @@
  */
 import { it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
+import { ifComplete } from "../fixtures/completeRun.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Leadership from "../fixtures/Leadership.ts"
-import { releases } from "../released/Release.ts"
+import { latest, type Release, releasesSince } from "../released/Release.ts"
 import { SeededRandom } from "../wholenode/SeededRandom.ts"
 import * as Mixed from "./MixedClients.ts"
 
@@ -14,9 +15,8 @@ const seedVariable = process.env["SEED"]
 const seed = Number(seedVariable ?? 1)
 const random = new SeededRandom(seed)
 
-/** One of the versions that support remote clients. */
-const release = random.pick("651e3a0", ...releases.slice(releases.indexOf("651e3a0") + 1))
-const released = await Mixed.load(release)
+/** The complete run adds one of the versions that support remote clients. */
+const partners = new Set([latest, ...ifComplete(random.pick<Release>("651e3a0", ...releasesSince("0.3.0")))])
 const { current } = Mixed
 
 type Version = "released" | "current"
@@ -39,6 +39,7 @@ const generate = (): Step => {
 
 const execute = Effect.fnUntraced(function*(
   cluster: KvCluster,
+  released: typeof current,
   versions: Map<string, Version>,
   { id, kind, duration, version }: Step
 ) {
@@ -57,32 +58,35 @@ const execute = Effect.fnUntraced(function*(
   yield* Leadership.caughtUp(cluster, id)
 })
 
-it.live(`clients of ${release} and the current version survive faults in a mixed-version cluster`, ({ task }) => {
-  const steps = Array.from({ length: seedVariable === undefined ? 3 : 12 }, generate)
-  return Effect.gen(function*() {
-    const cluster = yield* KvCluster.three({ name: "counts" })
-    const versions = new Map<string, Version>(cluster.nodes.map(({ id }) => [id, "released"]))
-    yield* cluster.startAll(released.launch)
-    const { clients, stopClients } = yield* Mixed.start(cluster, {
-      [release]: released.service,
-      current: current.service
-    })
-    yield* Mixed.progress(clients)
-    for (const step of steps) {
-      yield* execute(cluster, versions, step)
-      yield* Mixed.progress(clients)
-    }
-    yield* stopClients
+const steps = Array.from({ length: seedVariable === undefined ? 3 : 12 }, generate)
 
-    Mixed.assertConsistent(clients, yield* Mixed.convergedState(cluster))
-    task.meta.counts = {
-      "mixed-version clusters": 1,
-      "mixed-version commands acknowledged": clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0),
-      "mixed-version faults": steps.length
-    }
-  }).pipe(
-    Effect.scoped,
-    Effect.onError(() => Effect.sync(() => console.log(`seed ${seed}:`, steps))),
-    Effect.provide(Logger.layer([]))
-  )
-})
+for (const release of partners) {
+  it.live(`clients of ${release} and the current version survive faults in a mixed-version cluster`, ({ task }) =>
+    Effect.gen(function*() {
+      const released = yield* Effect.promise(() => Mixed.load(release))
+      const cluster = yield* KvCluster.three({ name: "counts" })
+      const versions = new Map<string, Version>(cluster.nodes.map(({ id }) => [id, "released"]))
+      yield* cluster.startAll(released.launch)
+      const { clients, stopClients } = yield* Mixed.start(cluster, {
+        [release]: released.service,
+        current: current.service
+      })
+      yield* Mixed.progress(clients)
+      for (const step of steps) {
+        yield* execute(cluster, released, versions, step)
+        yield* Mixed.progress(clients)
+      }
+      yield* stopClients
+
+      Mixed.assertConsistent(clients, yield* Mixed.convergedState(cluster))
+      task.meta.counts = {
+        "mixed-version clusters": 1,
+        "mixed-version commands acknowledged": clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0),
+        "mixed-version faults": steps.length
+      }
+    }).pipe(
+      Effect.scoped,
+      Effect.onError(() => Effect.sync(() => console.log(`seed ${seed}:`, steps))),
+      Effect.provide(Logger.layer([]))
+    ))
+}

@@ -5,24 +5,21 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Random } from "effect"
 import * as Locks from "effect-raft/Locks"
 import type * as Replicated from "effect-raft/Replicated"
-import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import * as RunCounts from "../../packages/testing/test/RunCounts.ts"
-import { releases, unpack } from "../released/Release.ts"
+import { importModule, partnersSince, type Release } from "../released/Release.ts"
 
 const kinds = [...Nemesis.all.filter((kind) => kind !== Nemesis.lostDisk && kind !== Nemesis.turnover), Nemesis.upgrade]
 
 /** Maps a client to the `Locks` module of its version. */
 const moduleOf = new WeakMap<object, typeof Locks>()
 
-const load = async (release: string): Promise<TestCluster.Release<Locks.Locks>> => {
-  const open = (module: string) =>
-    import(/* @vite-ignore */ pathToFileURL(join(unpack(release), `node_modules/effect-raft/dist/${module}.js`)).href)
-  const [{ answer, client, clientHttp }, older]: [typeof Replicated, typeof Locks] = [
-    await open("Replicated"),
-    await open("Locks")
-  ]
+const load = async (release: Release): Promise<TestCluster.Release<Locks.Locks>> => {
+  const { answer, client, clientHttp } = await importModule<typeof Replicated>(
+    release,
+    "effect-raft/dist/Replicated.js"
+  )
+  const older = await importModule<typeof Locks>(release, "effect-raft/dist/Locks.js")
   const register = Layer.effectDiscard(Effect.map(older.Locks, (locks) => moduleOf.set(locks, older)))
   return {
     layer: (options) => Layer.provideMerge(register, older.layer(options)),
@@ -33,7 +30,7 @@ const load = async (release: string): Promise<TestCluster.Release<Locks.Locks>> 
 }
 
 /** The versions that support locks. */
-const released = releases.slice(releases.indexOf("0a2bae3"))
+const released = partnersSince("0.3.0")
 
 describe.each(released)("locks on nodes of %s and the current version", async (release) => {
   const older = await load(release)

@@ -4,14 +4,11 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Layer, Logger } from "effect"
 import { Raft, Replicated } from "effect-raft"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
-import { copyPrograms } from "../released/Release.ts"
+import { importProgram, type Release } from "../released/Release.ts"
 import { Bookings } from "./Bookings.ts"
 
-const load = (release: string): Promise<{ Bookings: typeof Bookings }> => {
-  const programs = copyPrograms(release, [join(import.meta.dirname, "Bookings.ts")])
-  return import(/* @vite-ignore */ pathToFileURL(join(programs, "Bookings.ts")).href)
-}
+const load = (release: Release) =>
+  importProgram<{ Bookings: typeof Bookings }>(release, join(import.meta.dirname, "Bookings.ts"))
 
 const versions = {
   older: (await load("0f91b06")).Bookings.layer,

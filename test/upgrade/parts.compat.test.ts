@@ -1,16 +1,14 @@
 /** Tests rolling upgrades under load that add typed services to a SQL cluster, or SQL to a cluster of services. */
 import { Backup, Restoration } from "@effect-raft/storage"
-import { assert, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Logger, Schedule } from "effect"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
-import { copyPrograms } from "../released/Release.ts"
+import { importProgram, partnersSince } from "../released/Release.ts"
 import * as Current from "./PartsNode.ts"
 
-const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "PartsNode.ts")])
-const Released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "PartsNode.ts")).href)
+const program = join(import.meta.dirname, "PartsNode.ts")
 
 type Node = Effect.Success<ReturnType<typeof Current.start>>
 
@@ -47,7 +45,7 @@ const restoreAsMixed = Effect.fnUntraced(function*(file: string) {
   return yield* Current.start({ directory, cluster: "restored", members, at: 0, runs: "both" })
 })
 
-const clusterOf = Effect.fnUntraced(function*(old: Current.Kind) {
+const clusterOf = Effect.fnUntraced(function*(Released: typeof Current, old: Current.Kind) {
   const [directory, members] = [yield* temporaryDirectory, yield* membersOf(3)]
   const start = (version: typeof Current, at: number) =>
     version.start({ directory, cluster: "raft", members, at, runs: version === Current ? "both" : old })
@@ -60,56 +58,82 @@ const clusterOf = Effect.fnUntraced(function*(old: Current.Kind) {
 })
 
 it.live.each([["sql", "typed"], ["typed", "sql"]] as const)(
-  "an older cluster with only %s, upgraded or restored, runs SQL and services and loses no write",
+  "the data and the backup of a 0.4.0 node with only %s open on a node with SQL and services",
   ([old, added]) =>
     Effect.gen(function*() {
-      const { directory, nodes, restart } = yield* clusterOf(old)
-      const writes = yield* load(nodes, old)
-      const snapshot = (at: number) => eventually(Effect.andThen(nodes[at]![old].all, nodes[at]!.raft.snapshot))
-      yield* writes.more(10)
-      // n1 is upgraded with only its log, and the others with a released snapshot.
-      const inBackup = [...writes.acknowledged]
-      for (const at of [1, 2]) yield* snapshot(at)
-      const backup = join(directory, "released.backup")
-      yield* Backup.make({ directory: join(directory, "n2"), file: backup })
+      const Released = yield* Effect.promise(() => importProgram<typeof Current>("0f91b06", program))
+      const settings = { directory: yield* temporaryDirectory, cluster: "raft", members: yield* membersOf(1), at: 0 }
+      const [released, file] = [yield* Released.start({ ...settings, runs: old }), join(settings.directory, "backup")]
+      yield* Effect.forEach([released[old].add(1), released.raft.snapshot, released[old].add(2)], eventually)
+      yield* released.stop
+      yield* Backup.make({ directory: join(settings.directory, "n1"), file })
 
-      const first = yield* restart(Current, 0)
-      yield* eventually(first[old].all)
-      assert.match(String(yield* Effect.flip(first[added].add(1))), /until all members run/)
-
-      // A released node installs the snapshot of an upgraded one, and an upgraded node is rolled back.
-      yield* restart(Current, 1)
-      const { last } = yield* nodes[2]!.raft.status
-      yield* nodes[2]!.stop
-      yield* writes.more(30)
-      for (const at of [0, 1]) {
-        yield* until(Effect.map(Effect.andThen(snapshot(at), nodes[at]!.raft.status), ({ first }) => first > last + 5))
+      const [upgraded, restored] = [yield* Current.start({ ...settings, runs: "both" }), yield* restoreAsMixed(file)]
+      for (const [node, expected] of [[upgraded, [1, 2]], [restored, [1]]] as const) {
+        yield* eventually(node[added].add(3))
+        // A retried write may be stored twice.
+        assert.deepStrictEqual(new Set(yield* eventually(node[old].all)), new Set(expected))
+        assert.include(yield* eventually(node[added].all), 3)
       }
-      for (const at of [2, 1]) yield* eventually((yield* restart(Released, at))[old].all)
-
-      for (const at of [1, 2]) yield* Effect.andThen(restart(Current, at), writes.more(5))
-      yield* eventually(first[added].add(0))
-      yield* writes.more(5)
-      yield* writes.stop
-
-      // The snapshot has both kinds now.
-      yield* snapshot(1)
-      yield* restart(Current, 1)
-      const stored = yield* eventually(first[old].all)
-      assert.includeMembers([...stored], writes.acknowledged)
-      assert.strictEqual(new Set(stored).size, stored.length)
-      for (const node of nodes) {
-        assert.includeMembers([...yield* eventually(node[old].all)], [...stored])
-        assert.include(yield* eventually(node[added].all), 0)
-        assert.notInclude(yield* eventually(node[added].all), 1)
-        assert.isEmpty(((yield* node.raft.status).alarms ?? []).filter(({ kind }) => kind === "state"))
-      }
-      for (const node of nodes) yield* node.stop
-
-      const restored = yield* restoreAsMixed(backup)
-      assert.includeMembers([...yield* eventually(restored[old].all)], inBackup)
-      yield* eventually(restored[added].add(2))
-      assert.include(yield* eventually(restored[added].all), 2)
-    }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))),
-  240_000
+    }).pipe(Effect.provide(Logger.layer([])))
 )
+
+describe.each(partnersSince("0.4.0"))("beside %s", async (release) => {
+  const Released = await importProgram<typeof Current>(release, program)
+
+  it.live.each([["sql", "typed"], ["typed", "sql"]] as const)(
+    "an older cluster with only %s, upgraded or restored, runs SQL and services and loses no write",
+    ([old, added]) =>
+      Effect.gen(function*() {
+        const { directory, nodes, restart } = yield* clusterOf(Released, old)
+        const writes = yield* load(nodes, old)
+        const snapshot = (at: number) => eventually(Effect.andThen(nodes[at]![old].all, nodes[at]!.raft.snapshot))
+        yield* writes.more(10)
+        // n1 is upgraded with only its log, and the others with a released snapshot.
+        const inBackup = [...writes.acknowledged]
+        for (const at of [1, 2]) yield* snapshot(at)
+        const backup = join(directory, "released.backup")
+        yield* Backup.make({ directory: join(directory, "n2"), file: backup })
+
+        const first = yield* restart(Current, 0)
+        yield* eventually(first[old].all)
+        assert.match(String(yield* Effect.flip(first[added].add(1))), /until all members run/)
+
+        // A released node installs the snapshot of an upgraded one, and an upgraded node is rolled back.
+        yield* restart(Current, 1)
+        const { last } = yield* nodes[2]!.raft.status
+        yield* nodes[2]!.stop
+        yield* writes.more(30)
+        for (const at of [0, 1]) {
+          yield* until(
+            Effect.map(Effect.andThen(snapshot(at), nodes[at]!.raft.status), ({ first }) => first > last + 5)
+          )
+        }
+        for (const at of [2, 1]) yield* eventually((yield* restart(Released, at))[old].all)
+
+        for (const at of [1, 2]) yield* Effect.andThen(restart(Current, at), writes.more(5))
+        yield* eventually(first[added].add(0))
+        yield* writes.more(5)
+        yield* writes.stop
+
+        // The snapshot has both kinds now.
+        yield* snapshot(1)
+        yield* restart(Current, 1)
+        const stored = yield* eventually(first[old].all)
+        assert.includeMembers([...stored], writes.acknowledged)
+        assert.strictEqual(new Set(stored).size, stored.length)
+        for (const node of nodes) {
+          assert.includeMembers([...yield* eventually(node[old].all)], [...stored])
+          assert.include(yield* eventually(node[added].all), 0)
+          assert.notInclude(yield* eventually(node[added].all), 1)
+          assert.isEmpty(((yield* node.raft.status).alarms ?? []).filter(({ kind }) => kind === "state"))
+        }
+        for (const node of nodes) yield* node.stop
+
+        const restored = yield* restoreAsMixed(backup)
+        assert.includeMembers([...yield* eventually(restored[old].all)], inBackup)
+        yield* eventually(restored[added].add(2))
+        assert.include(yield* eventually(restored[added].all), 2)
+      }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
+  )
+})

@@ -4,16 +4,14 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Logger, Result, Schema, Stream } from "effect"
 import * as Current from "effect-raft"
 import { Transport } from "effect-raft/Transport"
-import { join } from "node:path"
-import { pathToFileURL } from "node:url"
-import { unpack } from "../released/Release.ts"
+import { importModule, partnersSince, type Release, versions } from "../released/Release.ts"
 
-const load = (release: string): Promise<typeof Current> =>
-  import(/* @vite-ignore */ pathToFileURL(join(unpack(release), "node_modules/effect-raft/dist/index.js")).href)
+const load = async (release: Release) => (
+  { name: versions[release], library: await importModule<typeof Current>(release, "effect-raft/dist/index.js") }
+)
 
 const libraries = [
-  { name: "0.5.0", library: await load("159a3f6") },
-  { name: "0.6.0", library: await load("8246e2f") },
+  ...await Promise.all(partnersSince("0.5.0").map(load)),
   { name: "the current version", library: Current }
 ]
 

@@ -10,7 +10,7 @@ interface Status {
   readonly members: ReadonlyArray<{ readonly id: string; readonly release: string }>
 }
 
-const { current, old } = await ShopCluster.programsOf(latest, "ShopOnRaftNode")
+const { current, old } = await ShopCluster.programsOf(latest, "shopOnRaftNode")
 
 type Cluster = Effect.Success<ReturnType<typeof ShopCluster.make>>
 

@@ -6,21 +6,13 @@ import * as Nemesis from "@effect-raft/testing/Nemesis"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import * as Lists from "../../packages/testing/test/Lists.ts"
 import * as RunCounts from "../../packages/testing/test/RunCounts.ts"
-import { copyPrograms, releases, root } from "../released/Release.ts"
+import { importProgram, partnersSince, root } from "../released/Release.ts"
 
 /** The versions that support remote clients. */
-const released = releases.slice(releases.indexOf("651e3a0"))
-
-/** Loads a released version for `TestCluster`. */
-const load = async (release: string): Promise<TestCluster.Release<Lists.Lists>> => {
-  const programs = copyPrograms(release, [join(root, "packages/testing/test/Lists.ts")])
-  const older: typeof Lists = await import(/* @vite-ignore */ pathToFileURL(join(programs, "Lists.ts")).href)
-  return older.release
-}
+const released = partnersSince("0.2.0")
 
 /**
  * Older members send clients the member list once a minute, and the excluded faults could replace all members sooner.
@@ -28,7 +20,7 @@ const load = async (release: string): Promise<TestCluster.Release<Lists.Lists>> 
 const kinds = [...Nemesis.all.filter((kind) => kind !== Nemesis.lostDisk && kind !== Nemesis.turnover), Nemesis.upgrade]
 
 describe.each(released)("nodes of %s and the current version", async (release) => {
-  const older = await load(release)
+  const older = (await importProgram<typeof Lists>(release, join(root, "packages/testing/test/Lists.ts"))).release
 
   it("serve clients of both versions linearizably", async ({ task }) => {
     for (let seed = Seeds.first; seed < Seeds.first + Seeds.amount(1, 5); seed++) {

@@ -5,16 +5,13 @@ import { Effect, Exit, Fiber, Logger, Schedule } from "effect"
 import { SqlClient } from "effect/sql"
 import { cpSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { isComplete } from "../fixtures/completeRun.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
-import { copyPrograms, type releases } from "../released/Release.ts"
+import { importProgram, partnersSince, type Release } from "../released/Release.ts"
 import * as Current from "./SqlNode.ts"
 
-const load = (release: typeof releases[number]): Promise<typeof Current> => {
-  const programs = copyPrograms(release, [join(import.meta.dirname, "SqlNode.ts")])
-  return import(/* @vite-ignore */ pathToFileURL(join(programs, "SqlNode.ts")).href)
-}
+const load = (release: Release) => importProgram<typeof Current>(release, join(import.meta.dirname, "SqlNode.ts"))
 
 /** The last release with format version 1. */
 const Released = await load("0f91b06")
@@ -126,13 +123,11 @@ it.live("a generated column that would change keeps format version 1 until its t
     assert.deepStrictEqual(yield* restarted.sql`UPDATE t SET d = d RETURNING h`, [{ h: 1.5 }])
   })))
 
-it.live.each([
-  { release: "0f91b06", Older: Released, format: 1 },
-  { release: "159a3f6", Older: await load("159a3f6"), format: 4 }
-])(
-  "a rolling upgrade from $release under load has format $format until the last node",
-  ({ format, Older }) =>
+it.live.each(partnersSince("0.4.0").map((release) => ({ release, format: release === "0f91b06" ? 1 : 4 })))(
+  "a rolling upgrade from $release under load has the results of format $format until the last node",
+  ({ format, release }) =>
     quietly(Effect.gen(function*() {
+      const Older = yield* Effect.promise(() => load(release))
       const directory = yield* temporaryDirectory
       const members = yield* membersOf(3)
       const nodes = yield* Effect.forEach(members, (member) => Older.start(directory, members, member))
@@ -188,14 +183,16 @@ it.live("a new cluster has version 4 from its first statement, while a member is
     assert.strictEqual(yield* versionOf((yield* start(2)).sql), 4)
   })))
 
-it.live("a new cluster with an older member keeps version 1, whichever member gets the first statement", () =>
-  quietly(Effect.gen(function*() {
-    const directory = yield* temporaryDirectory
-    const members = yield* membersOf(3)
-    const nodes = yield* Effect.forEach(
-      [Released, Current, Current],
-      (each, at) => each.start(directory, members, members[at]!)
-    )
-    yield* versionOf(nodes[0]!.sql)
-    for (const { sql } of nodes.toReversed()) assert.strictEqual(yield* versionOf(sql), 1)
-  })))
+if (isComplete) {
+  it.live("a new cluster with an older member keeps version 1, whichever member gets the first statement", () =>
+    quietly(Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const members = yield* membersOf(3)
+      const nodes = yield* Effect.forEach(
+        [Released, Current, Current],
+        (each, at) => each.start(directory, members, members[at]!)
+      )
+      yield* versionOf(nodes[0]!.sql)
+      for (const { sql } of nodes.toReversed()) assert.strictEqual(yield* versionOf(sql), 1)
+    })))
+}

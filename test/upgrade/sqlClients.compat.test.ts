@@ -1,25 +1,23 @@
-/** SQL over HTTP between the current packages and those of 0f91b06, the first release with SQL. */
+/** SQL over HTTP between the current packages and those of a release. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { Busy } from "effect-raft/RaftError"
 import type { SqlClient } from "effect/sql"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import * as Route from "../../packages/sql/src/internal/member/remote/route.ts"
 import { maxCommandBytes, plainSqlite } from "../../packages/sql/test/differential/plainSqlite.ts"
 import { firstDifference, generate, trace } from "../../packages/sql/test/differential/programs.ts"
 import { forward, proxy, repeatingProxy } from "../../packages/sql/test/proxy.ts"
 import * as route from "../../packages/sql/test/route.ts"
 import * as singleMember from "../../packages/sql/test/singleMember.ts"
-import { copyPrograms, root } from "../released/Release.ts"
+import { importProgram, partnersSince, type Release, root } from "../released/Release.ts"
 
-const folder = copyPrograms(
-  "0f91b06",
-  ["singleMember.ts", "route.ts"].map((name) => join(root, "packages/sql/test", name))
-)
-const load = (name: string) => import(/* @vite-ignore */ pathToFileURL(join(folder, name)).href)
 const current = { ...singleMember, ...route }
-const released: typeof current = { ...await load("singleMember.ts"), ...await load("route.ts") }
+
+const load = async (release: Release): Promise<typeof current> => ({
+  ...await importProgram<typeof singleMember>(release, join(root, "packages/sql/test/singleMember.ts")),
+  ...await importProgram<typeof route>(release, join(root, "packages/sql/test/route.ts"))
+})
 
 const requestTimeout = 30_000
 
@@ -48,19 +46,21 @@ const exercise = Effect.fnUntraced(function*(sql: SqlClient.SqlClient, concurren
 })
 
 /** Serves a member's route, and the route of a member that lags behind and rejects commits. */
-const healthyAndLagging = Effect.gen(function*() {
+const healthyAndLagging = Effect.fnUntraced(function*(retryAfter: number) {
   const sql = yield* current.startMember()
   yield* sql`CREATE TABLE t (n)`
   const [member, alias] = [Route.members.get(sql)!, sql.withoutTransforms()]
-  const busy = () => Effect.fail(new Busy({ retryAfter: 60_000 }))
+  const busy = () => Effect.fail(new Busy({ retryAfter }))
   Route.members.set(alias, { ...member, firstReply: busy, backend: { ...member.backend, commit: busy } })
   return { healthy: yield* current.serve(sql), lagging: yield* current.serve(alias), rows: sql`SELECT n FROM t`.values }
 })
 
-describe("an older HTTP client", () => {
+describe.each(partnersSince("0.4.0"))("an HTTP client of %s", async (release) => {
+  const released = await load(release)
+
   it.live("reports a commit as in doubt if a proxy repeats it on a member that rejects it", () =>
     Effect.gen(function*() {
-      const { healthy, lagging, rows } = yield* healthyAndLagging
+      const { healthy, lagging, rows } = yield* healthyAndLagging(60_000)
       const url = yield* proxy((body) => forward(healthy, body).then(() => forward(lagging, body)))
       const sql = yield* released.clientOf({ urls: [url], requestTimeout })
       const { reason } = yield* Effect.flip(sql`INSERT INTO t VALUES (1)`)
@@ -69,7 +69,8 @@ describe("an older HTTP client", () => {
 
   it.live("fails over from a member that rejects its commit", () =>
     Effect.gen(function*() {
-      const { healthy, lagging, rows } = yield* healthyAndLagging
+      // A client since 0.5.0 waits for that time before it tries the next member.
+      const { healthy, lagging, rows } = yield* healthyAndLagging(release === "0f91b06" ? 60_000 : 100)
       yield* (yield* released.clientOf({ urls: [lagging, healthy], requestTimeout }))`INSERT INTO t VALUES (1)`
       assert.deepStrictEqual(yield* rows, [[1]])
     }).pipe(Effect.scoped))
@@ -86,11 +87,18 @@ describe("an older HTTP client", () => {
     }).pipe(Effect.scoped))
 })
 
-describe("an older member", () => {
+describe.each(partnersSince("0.4.0"))("a member of %s", async (release) => {
+  const released = await load(release)
+
   it.live("works with a current HTTP client", () =>
     Effect.gen(function*() {
       yield* exercise(yield* current.clientOf({ urls: [yield* routeOf(released)], requestTimeout }), 6)
     }).pipe(Effect.scoped))
+})
+
+// No later member leads the client to its rule for a commit that cannot be repeated.
+describe("a member of 0.4.0", async () => {
+  const released = await load("0f91b06")
 
   it.live("receives no retry of a commit whose response was lost, because it would apply the commit twice", () =>
     Effect.gen(function*() {
@@ -105,14 +113,14 @@ describe("an older member", () => {
       assert.deepStrictEqual([error.reason._tag, error.isRetryable], ["ConnectionError", false])
       assert.lengthOf(yield* direct`SELECT n FROM t`, 1)
     }).pipe(Effect.scoped))
-})
 
-it.live("the differential test detects the transaction bugs of the older packages", () =>
-  Effect.gen(function*() {
-    const programs = yield* generate(1, 60)
-    const expected = yield* trace(yield* plainSqlite, programs)
-    const sql = yield* released.clientOf({ urls: [yield* routeOf(released)], requestTimeout })
-    // That release also stores a boolean as a real. Ignore this, so that a difference is one in transactions.
-    const untyped = (lines: ReadonlyArray<string>) => lines.map((line) => line.replaceAll(/bigint |number /g, ""))
-    assert.isString(firstDifference(programs, untyped(expected), untyped(yield* trace(sql, programs))))
-  }).pipe(Effect.scoped))
+  it.live("has transaction bugs that the differential test detects", () =>
+    Effect.gen(function*() {
+      const programs = yield* generate(1, 60)
+      const expected = yield* trace(yield* plainSqlite, programs)
+      const sql = yield* released.clientOf({ urls: [yield* routeOf(released)], requestTimeout })
+      // That release also stores a boolean as a real. Ignore this, so that a difference is one in transactions.
+      const untyped = (lines: ReadonlyArray<string>) => lines.map((line) => line.replaceAll(/bigint |number /g, ""))
+      assert.isString(firstDifference(programs, untyped(expected), untyped(yield* trace(sql, programs))))
+    }).pipe(Effect.scoped))
+})

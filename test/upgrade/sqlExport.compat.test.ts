@@ -3,16 +3,14 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { TestConsole } from "effect/testing"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import { effectRaft } from "../../packages/cli/test/Directory.ts"
 import { contentOf } from "../../packages/sql/test/plainFiles.ts"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
-import { copyPrograms } from "../released/Release.ts"
+import { importProgram } from "../released/Release.ts"
 import type * as Current from "./SqlNode.ts"
 
-const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "SqlNode.ts")])
-const Released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "SqlNode.ts")).href)
+const Released = await importProgram<typeof Current>("0f91b06", join(import.meta.dirname, "SqlNode.ts"))
 
 const succeed = (...args: ReadonlyArray<string>) =>
   Effect.map(effectRaft(...args), ({ code, err }) => assert.strictEqual(code, 0, err))

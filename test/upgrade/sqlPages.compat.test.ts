@@ -1,21 +1,20 @@
-/** Comparisons of a large database beside 0.6.0, which compares no pages. */
+/** Comparisons of a large database beside a release. */
 import { TcpTransport } from "@effect-raft/transport"
-import { assert, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Operator } from "effect-raft"
 import type { SqlError } from "effect/sql"
 import { existsSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { pathToFileURL } from "node:url"
 import * as Large from "../../packages/sql/test/internal/member/divergence/largeDatabase.ts"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { ifComplete } from "../fixtures/completeRun.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
-import { copyPrograms } from "../released/Release.ts"
+import { importProgram, partnersSince, type Release } from "../released/Release.ts"
 import * as Current from "./SqlNode.ts"
 
-const programs = copyPrograms("8246e2f", [join(import.meta.dirname, "SqlNode.ts")])
-const Released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "SqlNode.ts")).href)
+const load = (release: Release) => importProgram<typeof Current>(release, join(import.meta.dirname, "SqlNode.ts"))
 
 const setUp = Effect.fnUntraced(function*(...versions: ReadonlyArray<typeof Current>) {
   const directory = yield* temporaryDirectory
@@ -44,39 +43,52 @@ const setUp = Effect.fnUntraced(function*(...versions: ReadonlyArray<typeof Curr
   return { countHashes, directory, isRebuilt, operator, restart, sql: nodes[0]!.sql }
 })
 
-it.live("another layout on a 0.6.0 member counts as equal, and a changed value is repaired", () =>
-  Large.withLogs(Effect.fnUntraced(function*(count) {
-    const { countHashes, isRebuilt, restart } = yield* setUp(Current, Current, Released)
-    yield* restart(Released, Large.changeLayout)
-    assert.deepStrictEqual([yield* countHashes, isRebuilt()], [1, false])
-    const { sql } = yield* restart(Released, Large.changeValue)
-    assert.strictEqual(yield* countHashes, 2)
-    yield* Large.until(isRebuilt)
-    assert.deepStrictEqual(yield* Effect.eventually(sql`SELECT value FROM t WHERE id = 50`.values), [["value50"]])
-    assert.strictEqual(count(Large.byPages), 0)
-  })))
+it.live.each(partnersSince("0.7.0"))(
+  "a member of %s has the same pages as the others",
+  (release) =>
+    Large.withLogs(Effect.fnUntraced(function*(count) {
+      const { operator } = yield* setUp(Current, Current, yield* Effect.promise(() => load(release)))
+      yield* Large.compareByPages(operator, count)
+    }))
+)
 
-it.live("beside a 0.6.0 member, the next snapshot finds a corrupt index", () =>
-  Large.withLogs(Effect.fnUntraced(function*() {
-    const { countHashes, isRebuilt, restart } = yield* setUp(Current, Released, Current)
-    const { raft, sql } = yield* restart(Current, Large.corruptIndex)
-    assert.strictEqual(yield* countHashes, 1)
-    yield* Effect.forkScoped(Effect.exit(raft.snapshot))
-    yield* Large.until(isRebuilt)
-    assert.deepStrictEqual(yield* Effect.eventually(sql`SELECT id FROM t WHERE key = 'key50'`.values), [[50]])
-  })))
+describe.each(ifComplete("8246e2f"))("%s compares no pages:", async (release) => {
+  const Released = await load(release)
 
-it.live("after a rollback, 0.6.0 replays a comparison of pages and a VACUUM to the same state", () =>
-  Large.withLogs(Effect.fnUntraced(function*(count) {
-    const { countHashes, directory, isRebuilt, operator, restart, sql } = yield* setUp(Current, Current, Current)
-    yield* Large.compareByPages(operator, count)
-    const old = yield* restart(Released, rmSync, sql`VACUUM`)
-    assert.strictEqual(yield* countHashes, 1)
-    yield* old.sql`DELETE FROM t WHERE id = 1`
-    const outcomesOf = (id: string) => {
-      using database = new DatabaseSync(join(directory, `${id}.db`), { readOnly: true, timeout: 5000 })
-      return database.prepare("SELECT outcomes FROM effect_raft").get()!["outcomes"]
-    }
-    yield* Large.until(() => outcomesOf("n1") === outcomesOf("n3"))
-    assert.isFalse(isRebuilt())
-  })))
+  it.live("another layout on a 0.6.0 member counts as equal, and a changed value is repaired", () =>
+    Large.withLogs(Effect.fnUntraced(function*(count) {
+      const { countHashes, isRebuilt, restart } = yield* setUp(Current, Current, Released)
+      yield* restart(Released, Large.changeLayout)
+      assert.deepStrictEqual([yield* countHashes, isRebuilt()], [1, false])
+      const { sql } = yield* restart(Released, Large.changeValue)
+      assert.strictEqual(yield* countHashes, 2)
+      yield* Large.until(isRebuilt)
+      assert.deepStrictEqual(yield* Effect.eventually(sql`SELECT value FROM t WHERE id = 50`.values), [["value50"]])
+      assert.strictEqual(count(Large.byPages), 0)
+    })))
+
+  it.live("beside a 0.6.0 member, the next snapshot finds a corrupt index", () =>
+    Large.withLogs(Effect.fnUntraced(function*() {
+      const { countHashes, isRebuilt, restart } = yield* setUp(Current, Released, Current)
+      const { raft, sql } = yield* restart(Current, Large.corruptIndex)
+      assert.strictEqual(yield* countHashes, 1)
+      yield* Effect.forkScoped(Effect.exit(raft.snapshot))
+      yield* Large.until(isRebuilt)
+      assert.deepStrictEqual(yield* Effect.eventually(sql`SELECT id FROM t WHERE key = 'key50'`.values), [[50]])
+    })))
+
+  it.live("after a rollback, 0.6.0 replays a comparison of pages and a VACUUM to the same state", () =>
+    Large.withLogs(Effect.fnUntraced(function*(count) {
+      const { countHashes, directory, isRebuilt, operator, restart, sql } = yield* setUp(Current, Current, Current)
+      yield* Large.compareByPages(operator, count)
+      const old = yield* restart(Released, rmSync, sql`VACUUM`)
+      assert.strictEqual(yield* countHashes, 1)
+      yield* old.sql`DELETE FROM t WHERE id = 1`
+      const outcomesOf = (id: string) => {
+        using database = new DatabaseSync(join(directory, `${id}.db`), { readOnly: true, timeout: 5000 })
+        return database.prepare("SELECT outcomes FROM effect_raft").get()!["outcomes"]
+      }
+      yield* Large.until(() => outcomesOf("n1") === outcomesOf("n3"))
+      assert.isFalse(isRebuilt())
+    })))
+})

@@ -1,31 +1,31 @@
-import { assert, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, Schedule } from "effect"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
-import { copyPrograms } from "../released/Release.ts"
+import { importProgram, partnersSince } from "../released/Release.ts"
 import * as Current from "./PartsNode.ts"
-
-const programs = copyPrograms("159a3f6", [join(import.meta.dirname, "PartsNode.ts")])
-const Released: typeof Current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "PartsNode.ts")).href)
 
 const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.retry(effect, Schedule.spaced(50))
 
-it.live("a node takes the typed state from a snapshot of 0.5.0, and rolls back", () =>
-  Effect.gen(function*() {
-    const directory = yield* temporaryDirectory
-    const members = (yield* freePorts(2)).map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
-    const start = (version: typeof Current, at: number, runs: Current.Settings["runs"]) =>
-      version.start({ directory, cluster: "raft", members, at, runs })
-    const [source, old] = [yield* start(Released, 0, "both"), yield* start(Released, 1, "both")]
-    const contentOf = ({ sql, typed }: typeof source) => eventually(Effect.all([sql.all, typed.all]))
-    for (const n of [1, 2]) yield* Effect.andThen(eventually(source.typed.add(n)), eventually(source.sql.add(n)))
-    yield* old.stop
+describe.each(partnersSince("0.5.0"))("beside %s", async (release) => {
+  const Released = await importProgram<typeof Current>(release, join(import.meta.dirname, "PartsNode.ts"))
 
-    const edited = yield* start(Current, 1, "frozen")
-    assert.deepStrictEqual(yield* contentOf(edited), yield* contentOf(source))
-    yield* eventually(Effect.filterOrFail(edited.raft.explain(), ({ log }) => log.snapshot > 0))
-    yield* Effect.andThen(eventually(edited.sql.add(3)), edited.stop)
-    assert.deepStrictEqual(yield* contentOf(yield* start(Released, 1, "both")), yield* contentOf(source))
-  }).pipe(Effect.provide(Logger.layer([]))))
+  it.live("a node takes the typed state from a snapshot of the release, and rolls back", () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const members = (yield* freePorts(2)).map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
+      const start = (version: typeof Current, at: number, runs: Current.Settings["runs"]) =>
+        version.start({ directory, cluster: "raft", members, at, runs })
+      const [source, old] = [yield* start(Released, 0, "both"), yield* start(Released, 1, "both")]
+      const contentOf = ({ sql, typed }: typeof source) => eventually(Effect.all([sql.all, typed.all]))
+      for (const n of [1, 2]) yield* Effect.andThen(eventually(source.typed.add(n)), eventually(source.sql.add(n)))
+      yield* old.stop
+
+      const edited = yield* start(Current, 1, "frozen")
+      assert.deepStrictEqual(yield* contentOf(edited), yield* contentOf(source))
+      yield* eventually(Effect.filterOrFail(edited.raft.explain(), ({ log }) => log.snapshot > 0))
+      yield* Effect.andThen(eventually(edited.sql.add(3)), edited.stop)
+      assert.deepStrictEqual(yield* contentOf(yield* start(Released, 1, "both")), yield* contentOf(source))
+    }).pipe(Effect.provide(Logger.layer([]))))
+})

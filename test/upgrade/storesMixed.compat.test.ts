@@ -8,21 +8,17 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Random, Schema } from "effect"
 import type * as Replicated from "effect-raft/Replicated"
 import { KeyValueStore, PersistedQueue } from "effect/persistence"
-import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import * as RunCounts from "../../packages/testing/test/RunCounts.ts"
-import { releases, unpack } from "../released/Release.ts"
+import { importModule, partnersSince, type Release } from "../released/Release.ts"
 
 const kinds = [...Nemesis.all.filter((kind) => kind !== Nemesis.lostDisk && kind !== Nemesis.turnover), Nemesis.upgrade]
 
 type Service = KeyValueStore.KeyValueStore | PersistedQueue.PersistedQueueStore
 
-const load = async (release: string): Promise<TestCluster.Release<Service>> => {
-  const open = (module: string) =>
-    import(/* @vite-ignore */ pathToFileURL(join(unpack(release), `node_modules/${module}.js`)).href)
-  const { answer }: typeof Replicated = await open("effect-raft/dist/Replicated")
-  const older: typeof Stores = await open("@effect-raft/stores/dist/index")
+const load = async (release: Release): Promise<TestCluster.Release<Service>> => {
+  const { answer } = await importModule<typeof Replicated>(release, "effect-raft/dist/Replicated.js")
+  const older = await importModule<typeof Stores>(release, "@effect-raft/stores/dist/index.js")
   return { layer: older.layer, answer }
 }
 
@@ -41,7 +37,7 @@ const withoutAwaitingInterruption = <A, E, R>(work: Effect.Effect<A, E, R>) =>
   Effect.acquireUseRelease(Effect.forkDetach(work), Fiber.join, (fiber) => Effect.sync(() => fiber.interruptUnsafe()))
 
 /** The versions that include the package. */
-const released = releases.slice(releases.indexOf("0a2bae3"))
+const released = partnersSince("0.3.0")
 
 describe.each(released)("stores on nodes of %s and the current version", async (release) => {
   const older = await load(release)

@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Schedule, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { HttpApiClient } from "effect/http-api"
+import { isComplete } from "../../../test/fixtures/completeRun.ts"
 import { Api } from "../src/Api.ts"
 import {
   type Cluster,
@@ -21,50 +22,57 @@ const transferOn = (nodes: Cluster) => (number: number, id: string) =>
     while: ({ status }) => status === 503 || status === 504
   })
 
-it.live(
-  "keeps its data in a rolling upgrade, and gains the job, the cron job and the live endpoint",
-  () =>
-    Effect.gen(function*() {
-      const nodes = yield* cluster
-      const transfer = transferOn(nodes)
-      for (const number of numbers) nodes.start(number, sqlOnlyProgram())
-      yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
+/** Watches the first account, whose balance is 60, and then stops the first node. */
+const checkLiveEndpoint = Effect.fnUntraced(function*(nodes: Cluster) {
+  const { accounts } = yield* HttpApiClient.make(Api, { baseUrl: nodes.urls[0]! })
+  const balances = yield* Stream.unwrap(accounts.watch({ params: { id: 1 } })).pipe(
+    Stream.map(({ balance }) => balance),
+    Stream.tap((balance) => balance === 60 ? transferOn(nodes)(2, "watched") : Effect.void),
+    Stream.take(2),
+    Stream.runCollect
+  )
+  assert.deepStrictEqual(balances, [60, 50])
+  assert.strictEqual((yield* nodes.request(1, "GET", "/accounts/99/live")).status, 404)
 
-      for (const number of numbers) {
-        yield* nodes.end(number, "SIGTERM")
-        // The cron job starts once the upgrade is finalized.
-        nodes.start(number, program, { RAFT_FEATURE_LEVEL: "2" })
-        yield* nodes.untilReady(number)
-        // The old version has already applied this transfer, so it changes nothing.
-        yield* transfer(number, "old")
-        const { body } = yield* transfer(number, `upgraded-${number}`)
-        assert.deepStrictEqual(body, { id: 1, owner: "Ada", balance: 90 - 10 * number })
-      }
-      yield* until(() => nodes.receipts.size === 3)
-      assert.sameMembers([...nodes.receipts], ["upgraded-1", "upgraded-2", "upgraded-3"])
-      yield* until(() => nodes.output.some((line) => line.includes("recorded the daily total")))
+  // A stream that the server had to interrupt after its shutdown timeout would not end normally.
+  const live = yield* Effect.promise(() => fetch(`${nodes.urls[0]}/accounts/1/live`))
+  const [code, events] = yield* Effect.all([nodes.end(1, "SIGTERM"), Effect.promise(() => live.text())], {
+    concurrency: 2
+  })
+  assert.strictEqual(code, 0)
+  assert.notInclude(events, "failure")
+}, Effect.provide(FetchHttpClient.layer))
 
-      const { accounts } = yield* HttpApiClient.make(Api, { baseUrl: nodes.urls[0]! })
-      const balances = yield* Stream.unwrap(accounts.watch({ params: { id: 1 } })).pipe(
-        Stream.map(({ balance }) => balance),
-        Stream.tap((balance) => balance === 60 ? transfer(2, "watched") : Effect.void),
-        Stream.take(2),
-        Stream.runCollect
-      )
-      assert.deepStrictEqual(balances, [60, 50])
-      assert.strictEqual((yield* nodes.request(1, "GET", "/accounts/99/live")).status, 404)
+if (isComplete) {
+  it.live(
+    "keeps its data in a rolling upgrade from 0.4.0, and gains the job, the cron job and the live endpoint",
+    () =>
+      Effect.gen(function*() {
+        const nodes = yield* cluster
+        const transfer = transferOn(nodes)
+        for (const number of numbers) nodes.start(number, sqlOnlyProgram())
+        yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
 
-      // A stream that the server had to interrupt after its shutdown timeout would not end normally.
-      const live = yield* Effect.promise(() => fetch(`${nodes.urls[0]}/accounts/1/live`))
-      const [code, events] = yield* Effect.all([nodes.end(1, "SIGTERM"), Effect.promise(() => live.text())], {
-        concurrency: 2
+        for (const number of numbers) {
+          yield* nodes.end(number, "SIGTERM")
+          // The cron job starts once the upgrade is finalized.
+          nodes.start(number, program, { RAFT_FEATURE_LEVEL: "2" })
+          yield* nodes.untilReady(number)
+          // The old version has already applied this transfer, so it changes nothing.
+          yield* transfer(number, "old")
+          const { body } = yield* transfer(number, `upgraded-${number}`)
+          assert.deepStrictEqual(body, { id: 1, owner: "Ada", balance: 90 - 10 * number })
+        }
+        yield* until(() => nodes.receipts.size === 3)
+        assert.sameMembers([...nodes.receipts], ["upgraded-1", "upgraded-2", "upgraded-3"])
+        yield* until(() => nodes.output.some((line) => line.includes("recorded the daily total")))
+
+        yield* checkLiveEndpoint(nodes)
       })
-      assert.strictEqual(code, 0)
-      assert.notInclude(events, "failure")
-    }).pipe(Effect.provide(FetchHttpClient.layer))
-)
+  )
+}
 
-it.live("sends the receipts that 0.5.0 left in its outbox and its queue", () =>
+it.live("sends the receipts that 0.5.0 left in its outbox and its queue, and serves the live endpoint", () =>
   Effect.gen(function*() {
     const [nodes, released] = [yield* cluster, stalledProgram()]
     for (const number of numbers) nodes.start(number, released)
@@ -77,4 +85,5 @@ it.live("sends the receipts that 0.5.0 left in its outbox and its queue", () =>
     assert.deepStrictEqual((yield* transferOn(nodes)(1, "new")).body, { id: 1, owner: "Ada", balance: 60 })
     yield* until(() => nodes.receipts.size === 4)
     assert.sameMembers([...nodes.receipts], ["queued", "old-1", "old-2", "new"])
+    yield* checkLiveEndpoint(nodes)
   }))

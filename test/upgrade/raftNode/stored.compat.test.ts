@@ -9,11 +9,15 @@ import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { promisify } from "node:util"
 import { temporaryDirectory } from "../../../packages/sql/test/temporaryDirectory.ts"
-import { copyPrograms, releases, unpack } from "../../released/Release.ts"
+import { programOf, sources } from "../../fixtures/programs.ts"
+import { bundleProgram } from "../../released/bundleProgram.ts"
+import { partnersSince, type Release, releasesSince, unpack } from "../../released/Release.ts"
 import { pods, type Resumed, type Visited } from "./StoredApp.ts"
 import type { Task } from "./StoredMain.ts"
 
-const current = join(import.meta.dirname, "StoredMain.ts")
+const current = programOf("stored")
+
+const imported = ["StoredApp.ts", "pastClock.ts"].map((name) => join(import.meta.dirname, name))
 
 const run = <A>(program: string, cwd: string, task: Task, price = 100) =>
   Effect.promise(async (signal): Promise<A> => {
@@ -45,25 +49,22 @@ const assertContinues = ({ isFinished, last, pastRuns, runs }: Resumed["cron"]) 
   assert.deepStrictEqual(runs, runs.map((_, at) => pastRuns[0]! + 1000 * at))
 }
 
-describe.each(releases.slice(releases.indexOf("8246e2f")))("data that %s wrote through RaftNode", (release) => {
-  const old = join(
-    copyPrograms(release, [
-      current,
-      ...["StoredApp.ts", "pastClock.ts"].map((name) => join(import.meta.dirname, name))
-    ]),
-    "StoredMain.ts"
+const copyOf = (release: Release, name: string) =>
+  Effect.tap(
+    temporaryDirectory,
+    (folder) => Effect.sync(() => cpSync(join(unpack(`${release}-disks`), name), folder, { recursive: true }))
   )
-  const copyOf = (name: "stopped" | "killed" | "pods") =>
-    Effect.tap(
-      temporaryDirectory,
-      (folder) => Effect.sync(() => cpSync(join(unpack(`${release}-disks`), name), folder, { recursive: true }))
-    )
+
+describe.each(releasesSince("0.6.0"))("data that %s wrote through RaftNode", async (release) => {
+  const rollsBack = partnersSince("0.6.0").includes(release)
+  const old = rollsBack ? await bundleProgram(release, sources.stored, ...imported) : undefined
+  const andBack = rollsBack ? ", and can roll back" : ""
 
   it.live.each(["stopped", "killed"] as const)(
-    "a node that was %s keeps its state, jobs, cron job and archive, and can roll back",
+    `a node that was %s keeps its state, jobs, cron job and archive${andBack}`,
     (name) =>
       Effect.gen(function*() {
-        const folder = yield* copyOf(name)
+        const folder = yield* copyOf(release, name)
         assert.deepStrictEqual(yield* usersBeforeMistake(folder), ["Ada", "Grace"])
 
         const { cron, ...found } = yield* run<Resumed>(current, folder, "resume")
@@ -83,6 +84,7 @@ describe.each(releases.slice(releases.indexOf("8246e2f")))("data that %s wrote t
         // This version has added to the archive.
         assert.deepStrictEqual(yield* usersBeforeMistake(folder), ["Ada", "Grace"])
 
+        if (old === undefined) return
         const back = yield* run<Resumed>(old, folder, "resume")
         assert.deepStrictEqual(
           [back.total, back.users, back.sqlQueue, back.storesQueue, back.cron.pastRuns],
@@ -94,20 +96,46 @@ describe.each(releases.slice(releases.indexOf("8246e2f")))("data that %s wrote t
 
   it.live("a sole node's checkpoint keeps the total when an upgrade or a rollback edits the handler", () =>
     Effect.gen(function*() {
-      const folder = yield* copyOf("stopped")
+      const folder = yield* copyOf(release, "stopped")
       // The log has one of the three charges of 100, so a replay would reach 320 before the new charge.
       assert.strictEqual(yield* run(current, folder, "charge", 120), 420)
+      if (old === undefined) return
       assert.strictEqual(yield* run(old, folder, "charge", 5), 425)
       assert.strictEqual(yield* run(current, folder, "charge", 1), 426)
     }).pipe(Effect.scoped))
 
-  it.live("volumes that were created with RAFT_PEERS keep their IDs and their cluster, and can roll back", () =>
+  it.live(`volumes that were created with RAFT_PEERS keep their IDs and their cluster${andBack}`, () =>
     Effect.gen(function*() {
-      const folder = yield* copyOf("pods")
+      const folder = yield* copyOf(release, "pods")
       const created: Visited = JSON.parse(readFileSync(join(folder, "visited.json"), "utf8"))
       assert.deepStrictEqual(created.map(({ id }) => id.replace(/-[0-9a-f]{8}$/, "")), [...pods])
       const after = (more: number) => created.map((node) => ({ ...node, total: node.total + more }))
       assert.deepStrictEqual(yield* run(current, folder, "visitPods"), after(300))
-      assert.deepStrictEqual(yield* run(old, folder, "visitPods"), after(600))
+      if (old !== undefined) assert.deepStrictEqual(yield* run(old, folder, "visitPods"), after(600))
     }).pipe(Effect.scoped))
+})
+
+/** Starts the node twice. Returns the input that has killed the release, and what this version prints each time. */
+const crashTwice = Effect.fnUntraced(function*(release: Release, kind: "cron" | "outbox") {
+  const cwd = yield* copyOf(release, `crashed-${kind}`)
+  const crash = Effect.callback<string>((resume, signal) => {
+    execFile(process.execPath, [programOf("crashingWork"), kind], { cwd, signal }, (error, stdout) => {
+      resume(error?.signal === "SIGKILL" ? Effect.succeed(stdout.trim()) : Effect.die(error))
+    })
+  })
+  const [input] = readFileSync(join(cwd, "inputs.txt"), "utf8").split("\n")
+  return { input, printed: [yield* crash, yield* crash] }
+})
+
+// These tests mostly wait for leases to expire.
+describe.concurrent.each(releasesSince("0.7.0"))("work that has killed %s in all attempts but one", (release) => {
+  it.live("a cron run is repeated once, and then the next occurrence runs", () =>
+    Effect.map(crashTwice(release, "cron"), ({ input, printed }) => {
+      assert.deepStrictEqual(printed, [input, `${Number(input) + 1000}`])
+    }))
+
+  it.live("an outbox item is repeated once, and then becomes a dead letter", () =>
+    Effect.map(crashTwice(release, "outbox"), ({ input, printed }) => {
+      assert.deepStrictEqual(printed, [input, "dead letter to Ada\nGrace"])
+    }))
 })

@@ -10,7 +10,7 @@ import { unpack } from "../released/Release.ts"
 import * as ShopCluster from "./ShopCluster.ts"
 
 const release = "159a3f6"
-const { current, old } = await ShopCluster.programsOf(release, "Shop")
+const { current, old } = await ShopCluster.programsOf(release, "shop")
 
 const checksums = (directory: string) =>
   readdirSync(directory, { recursive: true, withFileTypes: true }).filter((each) => each.isFile())

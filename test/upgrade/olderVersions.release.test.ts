@@ -5,12 +5,10 @@ import { Context, Effect, Layer, Logger } from "effect"
 import { Locks, type Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
-import { copyPrograms } from "../released/Release.ts"
+import { importProgram } from "../released/Release.ts"
 import * as current from "./Tally.ts"
 
-const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "Tally.ts")])
-const older: typeof current = await import(/* @vite-ignore */ pathToFileURL(join(programs, "Tally.ts")).href)
+const older = await importProgram<typeof current>("0f91b06", join(import.meta.dirname, "Tally.ts"))
 
 const { Tally } = current
 const ids = ["n1", "n2", "n3"]

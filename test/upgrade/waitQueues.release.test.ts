@@ -3,13 +3,9 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Option } from "effect"
 import { Locks, Raft } from "effect-raft"
-import { join } from "node:path"
-import { pathToFileURL } from "node:url"
-import { unpack } from "../released/Release.ts"
+import { importModule } from "../released/Release.ts"
 
-const older: typeof Locks = await import(
-  /* @vite-ignore */ pathToFileURL(join(unpack("0f91b06"), "node_modules/effect-raft/dist/Locks.js")).href
-)
+const older = await importModule<typeof Locks>("0f91b06", "effect-raft/dist/Locks.js")
 
 it.effect("dead waiters expire identically on members of both versions, and faster after the upgrade", () => {
   let isUpgraded = false
