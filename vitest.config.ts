@@ -29,6 +29,7 @@ export default defineConfig({
   }],
   test: {
     projects: tiers.map((name) => ({ extends: true, test: { name, include: filesOf(name) } })),
+    globalSetup: ["test/fixtures/runFolder.ts"],
     setupFiles: ["test/fixtures/seedMathRandom.ts"],
     // Use processes, not threads: a test may change the working directory, or hang and have to be killed.
     pool: "forks",

@@ -1,4 +1,7 @@
-/** Generates the API reference as Markdown in `docs/api`. Fails if a public export has no description. */
+/**
+ * Generates the API reference as Markdown in `docs/api`. Fails if a public export has no description. With `--check`,
+ * it writes nothing.
+ */
 import { globSync } from "node:fs"
 import { Application, OptionDefaults, type TypeDocOptions } from "typedoc"
 import type { PluginOptions } from "typedoc-plugin-markdown"
@@ -47,7 +50,7 @@ EffectConventions.install(application)
 ApiOrder.install(application)
 const project = await application.convert()
 if (project === undefined) throw new Error("TypeDoc could not read the packages")
-await application.generateOutputs(project)
+if (!process.argv.includes("--check")) await application.generateOutputs(project)
 
 const undocumented = EffectConventions.undocumented(project)
 for (const name of undocumented) console.error(`${name} has no description`)

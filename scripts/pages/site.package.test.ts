@@ -1,9 +1,10 @@
 /** Builds the site in a copy of the project, because the build writes into `docs`, which other tests read. */
-import { assert, it } from "@effect/vitest"
+import { assert, beforeAll, it } from "@effect/vitest"
 import { execFile } from "node:child_process"
-import { cpSync, existsSync, globSync, mkdtempSync, rmSync, symlinkSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { cpSync, existsSync, globSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
+import { inject } from "vitest"
+import { ifComplete } from "../../test/fixtures/completeRun.ts"
 import { copyWorkingTree } from "../../test/fixtures/workingTree.ts"
 
 const root = join(import.meta.dirname, "../..")
@@ -21,18 +22,23 @@ const npm = (cwd: string, ...args: ReadonlyArray<string>): Promise<void> =>
     })
   })
 
-it("the site builds without a dead link or an undocumented export", async ({ onTestFinished }) => {
-  const copy = mkdtempSync(join(tmpdir(), "site-"))
-  onTestFinished(() => rmSync(copy, { recursive: true, force: true }))
+const copy = join(inject("runFolder"), "site")
+const site = join(copy, "site")
+
+beforeAll(async () => {
   copyWorkingTree(copy)
   symlinkSync(join(root, "node_modules"), join(copy, "node_modules"))
   // These folders hold relative links, so the copied packages import each other.
   for (const folder of globSync("packages/*/node_modules", { cwd: root })) {
     cpSync(join(root, folder), join(copy, folder), { recursive: true, verbatimSymlinks: true })
   }
-  const site = join(copy, "site")
-
   await npm(site, "ci", "--no-audit", "--no-fund", "--prefer-offline")
+})
+
+it("every export has a description", () => npm(site, "run", "check"))
+
+// Rendering takes minutes. `guide.package.test.ts` checks the links of the written pages for each change.
+it.each(ifComplete("the site"))("%s builds without a dead link", async () => {
   await npm(site, "run", "build")
 
   for (const page of ["guide/index", "api/index", "changelog"]) {

@@ -7,12 +7,13 @@ import { cpSync } from "node:fs"
 import { join } from "node:path"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { root } from "../released/Release.ts"
+import * as Application from "../stacks/Application.ts"
 
-export const runAccounts = Effect.fnUntraced(function*(cwd: string, variables: NodeJS.ProcessEnv) {
+export const runAccounts = Effect.fnUntraced(function*(cwd: string) {
   cpSync(join(root, "examples/accounts/src"), join(cwd, "src"), { recursive: true })
   const [raft, http] = yield* freePorts(2)
-  const env = { ...variables, RAFT_TCP_LISTEN: `127.0.0.1:${raft}`, DATA: "bank", HOST: "127.0.0.1", PORT: `${http}` }
-  const child = spawn(process.execPath, ["src/node.ts"], { cwd, env })
+  const variables = { RAFT_TCP_LISTEN: `127.0.0.1:${raft}`, DATA: "bank", HOST: "127.0.0.1", PORT: `${http}` }
+  const child = spawn(process.execPath, ["src/node.ts"], Application.optionsOf(cwd, variables))
   const closed = once(child, "close")
   yield* Effect.addFinalizer(() =>
     Effect.andThen(Effect.sync(() => child.kill("SIGKILL")), Effect.promise(() => closed))

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 
 /** Returns the path of the executable itself, because the npx wrapper does not forward all signals. */
 const pathOf = (name: string, ...args: ReadonlyArray<string>): string =>
-  execFileSync("npx", ["-y", name, ...args], { cwd: tmpdir(), encoding: "utf8", timeout: 120_000 }).trim()
+  execFileSync("npx", ["-y", name, ...args], { cwd: tmpdir(), encoding: "utf8", timeout: 500_000 }).trim()
 
 /** Each of these releases has another SQLite. `oldest` is the first that `@effect-raft/sql` supports. */
 export const nodeVersions = { oldest: "24.10.0", earlier: "24.14.0", newest: "26.15.1" } as const

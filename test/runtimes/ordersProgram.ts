@@ -1,4 +1,4 @@
-/** One run of a sole SQL node, for `nodeUpgrade.package.test.ts`. Prints the number of orders. */
+/** One run of a sole SQL node, for `nodeUpgrade.release.test.ts`. Prints the number of orders. */
 import * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"
 import { Effect, Layer, Logger, Schedule } from "effect"

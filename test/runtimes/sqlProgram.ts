@@ -1,5 +1,5 @@
 /**
- * Takes a SQL node through its life, for `sql.package.test.ts`. The arguments are a data directory, and an installation
+ * Takes a SQL node through its life, for `sql.system.test.ts`. The arguments are a data directory, and an installation
  * to remove while the node runs.
  */
 import * as Sql from "@effect-raft/sql"

@@ -1,4 +1,4 @@
-/** A temporary application that has installed the tarballs, outside the workspace. */
+/** Writes and runs a temporary application outside the workspace. */
 import { Effect, Schedule } from "effect"
 import { execFile, spawn } from "node:child_process"
 import { once } from "node:events"
@@ -6,16 +6,20 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, dirname, join } from "node:path"
 import { environment } from "../guide/snippets.ts"
-import { tarballs } from "./Tarballs.ts"
 
 type Command = readonly [program: string, ...args: ReadonlyArray<string>]
 type Texts = Readonly<Record<string, string>>
 
-const optionsOf = (cwd: string, variables: Texts) => ({
+export const manifest = { "package.json": JSON.stringify({ private: true, type: "module" }) }
+
+/** An application's tools are installed in its own folder, or in the shared installation above it. */
+const toolsOf = (cwd: string) => [cwd, dirname(cwd)].map((folder) => join(folder, "node_modules/.bin"))
+
+export const optionsOf = (cwd: string, variables: Texts = {}) => ({
   cwd,
   env: {
     ...Object.fromEntries(Object.entries(environment).filter(([name]) => !/^(npm_|NODE_PATH)/.test(name))),
-    PATH: [join(cwd, "node_modules/.bin"), dirname(process.execPath), process.env["PATH"]].join(delimiter),
+    PATH: [...toolsOf(cwd), dirname(process.execPath), process.env["PATH"]].join(delimiter),
     // Another test may use the default port.
     RAFT_TCP_LISTEN: "127.0.0.1:0",
     ...variables
@@ -42,15 +46,6 @@ export const run = (directory: string, [program, ...args]: Command, variables: T
       resume(error === null ? Effect.succeed(stdout + stderr) : Effect.die(new Error(`${error.message}\n${stdout}`)))
     })
   })
-
-/** Creates an application with the tarballs, Effect and the given packages, and returns its directory. */
-export const install = Effect.fnUntraced(function*(packages: ReadonlyArray<string>) {
-  const directory = yield* emptyDirectory
-  write(directory, { "package.json": JSON.stringify({ private: true, type: "module" }) })
-  const all = ["effect@4.2.1", "@effect/platform-node@4.2.1", ...packages, ...yield* tarballs]
-  yield* run(directory, ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline", ...all])
-  return directory
-})
 
 /** Starts a server, whose process group is killed when the scope closes. */
 export const start = Effect.fnUntraced(function*(directory: string, command: Command, variables: Texts = {}) {

@@ -1,7 +1,7 @@
 /** Edits an installed application with SQL, jobs and a typed service while a development server runs it. */
-import { assert, layer } from "@effect/vitest"
-import { Context, Effect, Layer } from "effect"
-import { join } from "node:path"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import * as Installation from "../install/Installation.ts"
 import * as Application from "./Application.ts"
 
 const node = `
@@ -94,27 +94,19 @@ const servers = [
   { tool: "nodemon", args: ["server.js"], reloaded: /http:/ }
 ]
 
-class Installed extends Context.Service<Installed, string>()("test/Installed") {}
-
-const installed = Layer.effect(Installed, Application.install(["drizzle-orm@0.45.4", "nodemon@3.1.15", "vite@8.4.4"]))
-
-layer(installed, { excludeTestServices: true, timeout: "10 minutes" })("a development server", (it) => {
-  it.effect.each(servers)(
+describe("a development server", () => {
+  it.live.each(servers)(
     "$tool applies an edited handler and a new migration, and stops the old node",
     (each) =>
       Effect.gen(function*() {
-        const root = yield* Installed
-        const directory = join(root, each.tool)
+        const directory = yield* Installation.application
         Application.write(directory, {
           "node.js": node,
           "server.js": server,
           "vite.config.js": viteConfig,
           ...migration(0)
         })
-        const { eventually, output } = yield* Application.start(directory, [
-          join(root, "node_modules/.bin", each.tool),
-          ...each.args
-        ])
+        const { eventually, output } = yield* Application.start(directory, [each.tool, ...each.args])
         const instances = () => output().match(/(?<=evaluated )\S+/g) ?? []
 
         for (const { edit, ...expected } of steps) {
@@ -137,7 +129,6 @@ layer(installed, { excludeTestServices: true, timeout: "10 minutes" })("a develo
         }
         assert.lengthOf(instances(), steps.length, output())
         assert.notMatch(output(), /ERROR|in use/)
-      }),
-    300_000
+      })
   )
 })

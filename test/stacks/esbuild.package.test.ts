@@ -4,6 +4,7 @@ import { Context, Effect, Layer } from "effect"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { freePorts } from "../fixtures/freePorts.ts"
+import * as Installation from "../install/Installation.ts"
 import * as Application from "./Application.ts"
 import * as Recipes from "./Recipes.ts"
 
@@ -12,7 +13,7 @@ class Installed extends Context.Service<Installed, string>()("test/Installed") {
 const installed = Layer.effect(
   Installed,
   Effect.tap(
-    Application.install(["esbuild@0.28.2"]),
+    Installation.application,
     (directory) => Effect.sync(() => Application.write(directory, Recipes.shop))
   )
 )

@@ -1,9 +1,10 @@
 /** Builds the guide's Next.js application, and serves it away from its sources. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { cpSync } from "node:fs"
-import { join } from "node:path"
+import { cpSync, rmSync } from "node:fs"
+import { basename, join } from "node:path"
 import { freePorts } from "../fixtures/freePorts.ts"
+import * as Installation from "../install/Installation.ts"
 import * as Application from "./Application.ts"
 import * as Recipes from "./Recipes.ts"
 
@@ -16,7 +17,7 @@ export default async function Page() {
 }`
 
 const buildInto = Effect.fnUntraced(function*(target: string) {
-  const directory = yield* Application.install(["next@16.5.3", "react@19.3.1", "react-dom@19.3.1"])
+  const directory = yield* Installation.application
   Application.write(directory, {
     ...Recipes.shop,
     ...Recipes.files("runtime.js", "instrumentation.js", "app/orders/route.js"),
@@ -27,12 +28,14 @@ const buildInto = Effect.fnUntraced(function*(target: string) {
   const output = yield* Application.run(directory, ["next", "build"], { NEXT_TELEMETRY_DISABLED: "1" })
   assert.notMatch(output, /warning/i, output)
   cpSync(join(directory, ".next/standalone"), target, { recursive: true, verbatimSymlinks: true })
-}, Effect.scoped)
+  rmSync(directory, { recursive: true })
+  // The output mirrors the project that has the lockfile.
+  return join(target, basename(directory))
+})
 
 it.live("a standalone Next.js build serves a route and a page from one node", () =>
   Effect.gen(function*() {
-    const directory = yield* Application.emptyDirectory
-    yield* buildInto(directory)
+    const directory = yield* buildInto(yield* Application.emptyDirectory)
     const [port] = yield* freePorts(1)
     const variables = { HOSTNAME: "127.0.0.1", PORT: `${port}`, NEXT_TELEMETRY_DISABLED: "1" }
     const server = yield* Application.start(directory, ["node", "server.js"], variables)

@@ -1,6 +1,7 @@
 /** Compares the bundles in the tarballs with the compiler's modules beside them. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import * as Installation from "../install/Installation.ts"
 import * as Application from "./Application.ts"
 
 const compare = `
@@ -22,8 +23,7 @@ const fail = `import("effect-raft").then(({ Replicated }) => Replicated.node([],
 
 it.live("the bundles have every export, source maps and the CLI", () =>
   Effect.gen(function*() {
-    const peers = ["drizzle-orm@0.45.4", "kysely@0.29.10", "@effect/vitest@4.2.1", "vitest@5.1.2"]
-    const directory = yield* Application.install(peers)
+    const directory = yield* Installation.shared
     assert.include(yield* Application.run(directory, ["node", "--eval", compare]), "@effect-raft/sql/bundle/index.js")
     assert.include(
       yield* Application.run(directory, ["node", "--enable-source-maps", "--eval", fail]),

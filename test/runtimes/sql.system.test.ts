@@ -9,15 +9,18 @@ import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { promisify } from "node:util"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { ifComplete } from "../fixtures/completeRun.ts"
 import * as Binaries from "./binaries.ts"
 
 const sqlPackage = join(import.meta.dirname, "../../packages/sql")
 
-const runtimes = [
+const nodeFlags = (preload: string) => ["--env-file=node.env", "--import", preload]
+
+const otherRuntimes = [
   ...[Binaries.nodeVersions.oldest, Binaries.nodeVersions.newest].map((version) => ({
     name: `Node ${version}`,
     find: () => Binaries.node(version),
-    flags: (preload: string) => ["--env-file=node.env", "--import", preload]
+    flags: nodeFlags
   })),
   { name: "Bun", find: Binaries.bun, flags: () => ["--no-install"] },
   {
@@ -25,6 +28,11 @@ const runtimes = [
     find: Binaries.deno,
     flags: (preload: string) => ["run", "-A", "--no-lock", "--node-modules-dir=manual", "--preload", preload]
   }
+]
+
+const runtimes = [
+  { name: "this Node", find: () => process.execPath, flags: nodeFlags },
+  ...ifComplete(...otherRuntimes)
 ]
 
 for (const { find, flags, name } of runtimes) {
