@@ -8,8 +8,9 @@ import { lines, node } from "./Program.ts"
 
 /** The maximum ratios of `nodes/budget.ts`, by node and number of callers. */
 const limits = new Map([
-  // Multiples of a fiber that only waits. With 256 callers, a busy machine raises the ratio to 4.7.
-  ["single 256", 5],
+  // Multiples of a fiber that only waits. With 256 callers, a busy machine raises the ratio to 4.7, and the limit is
+  // 25% above that.
+  ["single 256", 5.9],
   ["single 1", 9],
   // Multiples of `single`, about 20% above the highest measured ratios.
   ["typed 256", 1.5],

@@ -1,4 +1,6 @@
-/** A service on one node takes twenty edits under `node --watch`, with kills, and then grows to three under load. */
+/**
+ * A service on one node takes a series of edits under `node --watch`, with kills, and then grows to three under load.
+ */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type ChildProcess, execFile, spawn } from "node:child_process"
@@ -9,6 +11,7 @@ import { createInterface } from "node:readline"
 import { promisify } from "node:util"
 import { onTestFinished, vi } from "vitest"
 import { busyMachine } from "../fixtures/busyMachine.ts"
+import { isComplete } from "../fixtures/completeRun.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { programOf } from "../fixtures/programs.ts"
 import { results } from "../released/Release.ts"
@@ -173,7 +176,8 @@ it("has every acknowledged total on all three nodes", async () => {
   const addresses = (await Effect.runPromise(freePorts(3))).map((port) => `127.0.0.1:${port}`)
   const { edit, node, serving } = develop(cwd, addresses[0]!)
   await serving()
-  for (let count = 0; count < 20; count++) await edit(count)
+  // The sample has each kind of edit and each way to deploy it.
+  for (const count of isComplete ? Array(20).keys() : [0, 1, 2, 3, 6]) await edit(count)
 
   const nodes = [node, new Node(cwd, "n2", addresses[1]!), new Node(cwd, "n3", addresses[2]!)]
   for (const at of [1, 2]) {

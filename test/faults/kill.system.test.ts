@@ -1,16 +1,17 @@
 /** Tests durability when nodes are killed, with real processes. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { isComplete } from "../fixtures/completeRun.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Workload from "../fixtures/Workload.ts"
 
-it.live("a cluster whose leader is killed five times loses no acknowledged write", () =>
+it.live("a cluster whose leader is killed repeatedly loses no acknowledged write", () =>
   Effect.gen(function*() {
     const cluster = yield* KvCluster.make
     yield* cluster.startAll()
     const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c", "d", "e", "f"])
 
-    for (let kill = 0; kill < 5; kill++) {
+    for (let kill = 0; kill < (isComplete ? 5 : 2); kill++) {
       yield* Workload.progress(clients, 50)
       const leader = yield* cluster.leader
       yield* cluster.stop(leader.id, "SIGKILL")

@@ -1,6 +1,7 @@
 /** Tests lease reads on nodes that were paused with SIGSTOP. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
+import { ifComplete } from "../fixtures/completeRun.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Leadership from "../fixtures/Leadership.ts"
 import { Links } from "../fixtures/Links.ts"
@@ -64,9 +65,9 @@ it.live("paused nodes serve no stale lease reads after they resume", () =>
     const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c", "d"])
     yield* Workload.progress(clients, 10)
 
-    for (let round = 0; round < 3; round++) yield* pauseLeader(cluster, links, clients, round)
+    for (const round of [0, ...ifComplete(1, 2)]) yield* pauseLeader(cluster, links, clients, round)
     const before = yield* Leadership.term(cluster)
-    for (let round = 3; round < 5; round++) yield* pauseFollower(cluster, clients, round)
+    for (const round of [3, ...ifComplete(4)]) yield* pauseFollower(cluster, clients, round)
     // A follower that was paused for longer than an election timeout starts a pre-vote and loses it.
     assert.isAtMost((yield* Leadership.term(cluster)) - before, 1)
     yield* stopClients

@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readdir } from "node:fs/promises"
+import { isComplete } from "../fixtures/completeRun.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Workload from "../fixtures/Workload.ts"
 
@@ -9,14 +10,14 @@ import * as Workload from "../fixtures/Workload.ts"
 const onSqlite = { shell: "set -- \"$@\" --storage sqlite" }
 
 it.live(
-  "a cluster on SQLite whose leader is killed three times loses no acknowledged write",
+  "a cluster on SQLite whose leader is killed loses no acknowledged write",
   () =>
     Effect.gen(function*() {
       const cluster = yield* KvCluster.make
       yield* cluster.startAll(onSqlite)
       const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c"])
 
-      for (let kill = 0; kill < 3; kill++) {
+      for (let kill = 0; kill < (isComplete ? 3 : 1); kill++) {
         yield* Workload.progress(clients, 30)
         const leader = yield* cluster.leader
         yield* cluster.stop(leader.id, "SIGKILL")

@@ -1,5 +1,5 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { assert, describe, it, layer } from "@effect/vitest"
+import { Context, Effect, Layer } from "effect"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { browser, visit } from "./Browser.ts"
 import { request, requestJson, until } from "./Client.ts"
@@ -37,10 +37,26 @@ const leaderOf = (nodes: ReadonlyArray<string>) =>
 const act = (page: string, path: string, headers = {}) =>
   Effect.map(request(page, "POST", `/demo/${path}`, { headers }), ({ status }) => status)
 
-describe("the demo", () => {
-  it.live("kills, restarts, pauses and partitions a node, while it keeps serving key requests", () =>
+class Demo extends Context.Service<Demo, Effect.Success<typeof start>>()("test/Demo") {}
+
+layer(Layer.effect(Demo, start), { excludeTestServices: true })("the demo", (it) => {
+  it.effect("rejects cross-site demo actions, and a standalone node has no demo routes", () =>
     Effect.gen(function*() {
-      const { nodes, page } = yield* start
+      const { page } = yield* Demo
+      assert.strictEqual(yield* act(page, "nodes/n1/kill", { Origin: "http://elsewhere.example" }), 403)
+      assert.strictEqual(yield* act(page, "nodes/n1/kill", { Host: "elsewhere.example" }), 403)
+      assert.strictEqual(yield* act(page, "nodes/n4/kill"), 404)
+      assert.strictEqual(yield* act(page, "nodes/n1/constructor"), 404)
+      assert.strictEqual((yield* request(page, "GET", "/demo/nodes/n1/kill")).status, 405)
+      assert.strictEqual(yield* act(page, "client/none", { Origin: `http://${page}` }), 200)
+
+      const { http } = yield* Cluster.startOne()
+      assert.strictEqual(yield* act(http, "nodes/n1/kill"), 404)
+    }))
+
+  it.effect("kills, restarts, pauses and partitions a node, while it keeps serving key requests", () =>
+    Effect.gen(function*() {
+      const { nodes, page } = yield* Demo
       const write = (value: string) => Effect.map(requestJson(page, "PUT", "/kv/a", value), ([status]) => status)
       const read = Effect.map(
         requestJson(page, "GET", "/kv/a?consistency=linearizable"),
@@ -66,20 +82,6 @@ describe("the demo", () => {
       yield* until(read, (value) => value === "cut")
       yield* act(page, `nodes/${third}/resume`)
       yield* until(request(nodes[Number(third.slice(1)) - 1] ?? "", "GET", "/health"), ({ status }) => status === 200)
-    }))
-
-  it.live("rejects cross-site demo actions, and a standalone node has no demo routes", () =>
-    Effect.gen(function*() {
-      const { page } = yield* start
-      assert.strictEqual(yield* act(page, "nodes/n1/kill", { Origin: "http://elsewhere.example" }), 403)
-      assert.strictEqual(yield* act(page, "nodes/n1/kill", { Host: "elsewhere.example" }), 403)
-      assert.strictEqual(yield* act(page, "nodes/n4/kill"), 404)
-      assert.strictEqual(yield* act(page, "nodes/n1/constructor"), 404)
-      assert.strictEqual((yield* request(page, "GET", "/demo/nodes/n1/kill")).status, 405)
-      assert.strictEqual(yield* act(page, "client/none", { Origin: `http://${page}` }), 200)
-
-      const { http } = yield* Cluster.startOne()
-      assert.strictEqual(yield* act(http, "nodes/n1/kill"), 404)
     }))
 })
 

@@ -9,6 +9,12 @@ import * as Cluster from "./Cluster.ts"
 const eventsIn = <A>(text: string, name: string): ReadonlyArray<A> =>
   [...text.matchAll(new RegExp(`^event: ${name}\\ndata: (.*)$`, "gm"))].flatMap(([, data = ""]) => JSON.parse(data))
 
+const writesIn = (text: string): number =>
+  eventsIn<Sample>(text, "samples").flatMap(({ writes }) => writes?.counts ?? []).reduce(
+    (sum, [, count]) => sum + count,
+    0
+  )
+
 const list = (http: string, query = "") =>
   Effect.map(request(http, "GET", `/page/keys${query}`), ({ text }): KeyPage => JSON.parse(text))
 
@@ -18,14 +24,18 @@ describe("a node's dashboard feed", () => {
       const { http } = yield* Cluster.startOne()
       for (const value of ["1", "2", "3"]) yield* requestJson(http, "PUT", "/kv/a", value)
       yield* requestJson(http, "GET", "/kv/a")
-      yield* Effect.sleep("1100 millis")
 
-      const { text } = yield* events(http, (text) => /"writes":\{.*"counts":\[\[/.test(text), "/page/live")
+      const feed = events(
+        http,
+        (text) => text.endsWith("\n\n") && writesIn(text) >= 3 && text.includes("elected"),
+        "/page/live"
+      )
+      // The second subscriber arrives after the writes were sampled.
+      const { text } = yield* Effect.andThen(feed, feed)
 
       assert.isTrue(text.startsWith(`event: hello\ndata: {"id":"n1","now":`), text.slice(0, 99))
       const samples = eventsIn<Sample>(text, "samples")
-      const counted = samples.flatMap(({ writes }) => writes?.counts ?? []).reduce((sum, [, count]) => sum + count, 0)
-      assert.deepStrictEqual([samples.at(-1)?.role, counted], ["leader", 3])
+      assert.deepStrictEqual([samples.at(-1)?.role, writesIn(text)], ["leader", 3])
       assert.match(
         eventsIn<NodeEvent>(text, "tidings").map(({ text }) => text).join("\n"),
         /^n1 was elected leader for term \d\.$/m

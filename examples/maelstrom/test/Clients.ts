@@ -111,11 +111,25 @@ const names = ["c1", "c2", "c3", "c4", "c5", "c6", "c7", "c8"]
 
 /** Runs clients during `faults`, then asserts that every node serves requests and the history is linearizable. */
 export const checkLinearizable = Effect.fnUntraced(
-  function*(maelstrom: Maelstrom, seed: number, faults: Effect.Effect<void>) {
+  function*(
+    maelstrom: Maelstrom,
+    seed: number,
+    faults: Effect.Effect<void>,
+    isEnough: (count: (outcome: string) => number) => boolean = () => true
+  ) {
     const history = yield* History.make<Action, Result>()
     const clients = new Clients(maelstrom, history)
     yield* settled(maelstrom)
-    yield* Effect.raceFirst(faults, Effect.all(names.map((name) => clients.run(name)), { concurrency: "unbounded" }))
+    const counts = Effect.map(
+      history.operations,
+      (all) => (wanted: string) => all.filter(({ outcome }) => describeOutcome(outcome) === wanted).length
+    )
+    // A slow machine repeats the faults until it has served enough requests under them.
+    const repeated = Effect.repeat(Effect.andThen(faults, Effect.map(counts, isEnough)), {
+      until: (isDone) => isDone,
+      times: 10
+    })
+    yield* Effect.raceFirst(repeated, Effect.all(names.map((name) => clients.run(name)), { concurrency: "unbounded" }))
     maelstrom.heal()
 
     for (const node of maelstrom.ids) {

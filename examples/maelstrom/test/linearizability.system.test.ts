@@ -54,10 +54,16 @@ it.live(
       const maelstrom = yield* Maelstrom.make({ seed, ids })
       yield* maelstrom.startAll
 
-      const seen = yield* checkLinearizable(maelstrom, seed, nemesis(maelstrom))
+      const outcomes = ["Ok read", "Ok true", "Ok false"]
+      const seen = yield* checkLinearizable(
+        maelstrom,
+        seed,
+        nemesis(maelstrom),
+        (count) => outcomes.every((each) => count(each) > 20)
+      )
 
       const count = (outcome: string) => seen.get(outcome)?.length ?? 0
-      for (const outcome of ["Ok read", "Ok true", "Ok false"]) assert.isAbove(count(outcome), 20, outcome)
+      for (const outcome of outcomes) assert.isAbove(count(outcome), 20, outcome)
       // The leader was partitioned with requests in flight, so some outcomes are unknown.
       for (const code of [0, 22]) assert.isAbove(maelstrom.codes.get(code) ?? 0, 0, `code ${code}`)
       assert.isAbove(maelstrom.delivered.get("raft_note") ?? 0, 20, "commands were forwarded")
@@ -74,7 +80,12 @@ it.live(
       maelstrom.duplication = 100
       maelstrom.delay = 30
 
-      const seen = yield* checkLinearizable(maelstrom, seed, Effect.sleep("5 seconds"))
+      const seen = yield* checkLinearizable(
+        maelstrom,
+        seed,
+        Effect.sleep("5 seconds"),
+        (count) => count("Ok true") > 20
+      )
 
       assert.isAbove(seen.get("Ok true")?.length ?? 0, 20)
     })

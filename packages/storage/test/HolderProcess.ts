@@ -1,7 +1,7 @@
 /** Starts and kills child processes that hold a storage open (`holder.ts`), and reads their output. */
 import { Effect } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
-import { join } from "node:path"
+import { programOf } from "../../../test/fixtures/programs.ts"
 
 interface Launch {
   /** A shell command to run before the process starts. */
@@ -22,7 +22,7 @@ export const start = (
       // The other user may be unable to read Node or the sources, for example under root's home directory.
       const command = [
         process.execPath,
-        join(import.meta.dirname, "holder.ts"),
+        programOf("holder"),
         storage,
         path,
         `${count}`,
