@@ -8,6 +8,7 @@ import { existsSync, globSync, readFileSync, rmSync } from "node:fs"
 import { basename, dirname, join, relative, sep } from "node:path"
 import { type Area, areaOf, type Mutant } from "../mutants/Mutant.ts"
 import { runNode } from "../runners/runNode.ts"
+import { tierOf } from "../runners/tiers.ts"
 
 export interface Layer {
   readonly name: string
@@ -145,13 +146,13 @@ export const layers: ReadonlyArray<Layer> = [
   {
     name: "processes",
     description: "real processes",
-    files: ["test/{faults,operations,realms,signals}/*.test.ts", "test/runtimes/{interpreted,runtimes}.*.test.ts"],
+    files: ["test/{faults,operations,realms,signals}/*.test.ts", "test/runtimes/interpreted.*.test.ts"],
     areas: ["engine", "driver", "storage", "transport"],
     limit: 900
   }
 ]
 
-/** The test files of a layer that apply to a mutant. */
+/** The test files of a layer that apply to a mutant. Only a test that CI runs counts as killing it. */
 export const filesOf = (
   root: string,
   layer: Layer,
@@ -162,6 +163,7 @@ export const filesOf = (
   const named = layer.isNear === true && test !== undefined ? [test] : []
   return globSync([...layer.files, ...named], { cwd: root })
     .map((found) => found.split(sep).join("/"))
+    .filter((found) => tierOf(found) !== "release")
     .filter((found) => {
       const isNamedAfter = basename(found).split(".")[0]?.toLowerCase() === own
       if (layer.isNear !== true) return !isEngine || !isNamedAfter
@@ -211,7 +213,7 @@ export const runTests = async (root: string, files: ReadonlyArray<string>, secon
     ...(files.length > fewFiles ? [] : ["--maxWorkers=1"]),
     ...files
   ]
-  const env = { ...outerEnvironment(), NODE_OPTIONS: "--max-old-space-size=3072" }
+  const env = { ...outerEnvironment(), COMPLETE: undefined, NODE_OPTIONS: "--max-old-space-size=3072" }
   const end = await runNode([vitest, ...args], { cwd: root, env, stdio: "ignore" }, seconds * 1000)
   if (end === "timeout") return { test: `timed out after ${seconds} seconds` }
   if (end === 0) return undefined
