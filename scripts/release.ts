@@ -58,15 +58,27 @@ const commitAll = (worktree: string, subject: string, body: string): string => {
 
 const tarballsIn = (worktree: string): ReadonlyArray<string> => globSync("dist/*.tgz", { cwd: worktree })
 
-/** Commits the release, verifies that commit and packs it. Returns the commit. */
+/** Makes the complete run. Its reports outlast the worktree. */
+const verify = (worktree: string): void => {
+  const reports = "node_modules/.cache/test-reports"
+  try {
+    pnpm(worktree, "verify")
+  } finally {
+    for (const folder of globSync([reports, "results/routine"], { cwd: worktree })) {
+      cpSync(join(worktree, folder), join(root, folder), { recursive: true })
+    }
+  }
+}
+
+/** Commits the release, packs that commit and verifies it. Returns the commit. */
 const build = (worktree: string, version: string): string => {
   run(worktree, "node", "scripts/releasing/sinceTags.ts")
   const commit = commitAll(worktree, `Release ${version}`, "The packages are built from this commit.")
-  pnpm(worktree, "verify")
   pnpm(worktree, "packages")
   for (const linter of linters) {
     for (const tarball of tarballsIn(worktree)) run(worktree, "npx", "-y", ...linter, tarball)
   }
+  verify(worktree)
   return commit
 }
 
@@ -89,7 +101,7 @@ const releaseIn = (worktree: string, version: string, existing: string | undefin
   for (const tarball of tarballsIn(worktree)) cpSync(join(worktree, tarball), join(output, basename(tarball)))
   run(root, "git", "merge", "--quiet", "--ff-only", last)
   console.log(`\n${version} is commit ${commit}${existing === undefined ? `, and its tarballs are in ${output}` : ""}.`)
-  console.log("Nothing was published or pushed. Next, run: pnpm test --tier compat")
+  console.log("Nothing was published or pushed. Next, run: pnpm verify --tier compat")
 }
 
 /** The short hash of a commit that is already released as `version`. */

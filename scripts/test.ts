@@ -5,7 +5,7 @@
  *     pnpm test --tier search    one tier
  *     pnpm test --tier others    the types of tests, examples and scripts, and the other tiers that CI runs
  *     pnpm test --tier all       everything that CI runs
- *     pnpm test election         the matching files of any tier; all arguments are passed to Vitest
+ *     pnpm test election         the matching files that CI runs; all arguments are passed to Vitest
  *
  * `pnpm verify` adds `--complete`: all seeds, all releases and the release tier. It takes the same arguments, and its
  * default is `--tier all`.
@@ -101,7 +101,10 @@ const runVitest = (name: string, args: ReadonlyArray<string>): ReadonlyArray<Res
 
 const run = async (args: ReadonlyArray<string>): Promise<ReadonlyArray<Result>> => {
   const [flag, choice, ...rest] = args.length === 0 ? ["--tier", "unit"] : args
-  if (flag !== "--tier") return timed("tests", () => runVitest("filtered", args))
+  if (flag !== "--tier") {
+    const projects = selectTiers("all", isComplete).map((tier) => `--project=${tier}`)
+    return timed("tests", () => runVitest("filtered", [...projects, ...args]))
+  }
   const chosen = selectTiers(choice, isComplete)
   if (chosen.length === 0) return withFailure([], `--tier must be one of ${tiers.join(", ")}, others or all`)
   const gates = gatesOf(args[1])
