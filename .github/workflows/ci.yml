@@ -16,7 +16,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 90
     # `.ci/tools` needs root on Debian, and the runner itself is Ubuntu with an unprivileged user.
     container:
       image: node:24-bookworm
