@@ -25,6 +25,9 @@ const npm = (cwd: string, ...args: ReadonlyArray<string>): Promise<void> =>
 const copy = join(inject("runFolder"), "site")
 const site = join(copy, "site")
 
+/** At that priority, a step may get only a tenth of a core. */
+const timeout = 1_800_000
+
 beforeAll(async () => {
   copyWorkingTree(copy)
   symlinkSync(join(root, "node_modules"), join(copy, "node_modules"))
@@ -33,9 +36,9 @@ beforeAll(async () => {
     cpSync(join(root, folder), join(copy, folder), { recursive: true, verbatimSymlinks: true })
   }
   await npm(site, "ci", "--no-audit", "--no-fund", "--prefer-offline")
-})
+}, timeout)
 
-it("every export has a description", () => npm(site, "run", "check"))
+it("every export has a description", () => npm(site, "run", "check"), timeout)
 
 // Rendering takes minutes. `guide.package.test.ts` checks the links of the written pages for each change.
 it.each(ifComplete("the site"))("%s builds without a dead link", async () => {
@@ -44,4 +47,4 @@ it.each(ifComplete("the site"))("%s builds without a dead link", async () => {
   for (const page of ["guide/index", "api/index", "changelog"]) {
     assert.isTrue(existsSync(join(site, ".vitepress/dist", `${page}.html`)), page)
   }
-}, 1_800_000)
+}, timeout)

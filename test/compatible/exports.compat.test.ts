@@ -1,4 +1,4 @@
-/** Tests that every export of each released version still exists with a compatible type. */
+/** Tests that every export of a released version still exists with a compatible type. */
 import { assert, describe, it } from "@effect/vitest"
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"

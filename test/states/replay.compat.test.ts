@@ -9,11 +9,11 @@ import { join } from "node:path"
 import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import { importProgram, latest, type Release, versions } from "../released/Release.ts"
 import { pick, type Random, randomOf } from "./Generated.ts"
-import * as Current from "./Member.ts"
+import * as Current from "./Lockstep.ts"
 
 const imported = ["Classes.ts", "Generated.ts"].map((name) => join(import.meta.dirname, name))
 const load = (release: Release) =>
-  importProgram<typeof Current>(release, join(import.meta.dirname, "Member.ts"), ...imported)
+  importProgram<typeof Current>(release, join(import.meta.dirname, "Lockstep.ts"), ...imported)
 
 /** Release 0.5.0, the only one here whose states may differ from this version's. */
 const Older = await load("159a3f6")
