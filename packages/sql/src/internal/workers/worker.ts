@@ -4,6 +4,7 @@
  * fast.
  */
 import { isBusy } from "@effect-raft/storage/LockFile"
+import * as GarbageCollector from "@effect-raft/storage/shared/GarbageCollector"
 import { writeSync } from "node:fs"
 import { Socket } from "node:net"
 import { DatabaseSync } from "node:sqlite"
@@ -110,7 +111,7 @@ let transferred = 0
 const collectIfDue = (): void => {
   if (transferred < 8 * 2 ** 20) return
   transferred = 0
-  globalThis.gc?.()
+  GarbageCollector.collect("major")
 }
 
 /** Writes synchronously, because the next call may never return to the event loop. */

@@ -1,4 +1,5 @@
 /** The executable, arguments and environment with which Node, Bun or Deno starts a worker process. */
+import * as GarbageCollector from "@effect-raft/storage/shared/GarbageCollector"
 import { realpathSync, statSync } from "node:fs"
 import { devNull } from "node:os"
 import { dirname } from "node:path"
@@ -53,6 +54,9 @@ const defaultFlags = ({ writes }: Role): ReadonlyArray<string> => {
 /** Node strips types with WebAssembly. Optimizing that code would only cost memory, because it runs once. */
 const sourceFlags = isTypeScript ? ["--liftoff-only"] : []
 
+/** With this flag, Node cannot use the cached code of its built-in modules, and needs half as long again to start. */
+const collectorFlags = GarbageCollector.isAvailable ? [] : ["--expose-gc"]
+
 const flagsOf = (role: Role): ReadonlyArray<string> => {
   const { largeHeap } = role
   const inherited = [...process.env["NODE_OPTIONS"]?.replaceAll("\"", "").split(/\s+/) ?? [], ...process.execArgv]
@@ -61,7 +65,7 @@ const flagsOf = (role: Role): ReadonlyArray<string> => {
     .filter((flag) => inheritedFlag.test(flag))
   // V8 aborts if it gets the size of the whole heap together with those of both generations.
   const defaults = inherited.some((flag) => flag.startsWith("--max-heap-size")) ? [] : defaultFlags(role)
-  const flags = ["--expose-gc", ...defaults, ...inherited]
+  const flags = [...collectorFlags, ...defaults, ...inherited]
   if (largeHeap === undefined) return flags
   return [...flags.filter((flag) => !flag.startsWith(percentageFlag)), `--max-old-space-size=${largeHeap.megabytes}`]
 }
