@@ -89,7 +89,7 @@ const runVitest = (name: string, args: ReadonlyArray<string>): ReadonlyArray<Res
   rmSync(report, { force: true })
   mkdirSync(reports, { recursive: true })
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`]
-  const env = { ...process.env, TEST_TIER: name, COMPLETE: isComplete ? "1" : undefined }
+  const env = { ...process.env, TEST_TIER: name, TEST_COMPLETE: isComplete ? "1" : undefined }
   const { error, status } = spawnSync("vitest", ["run", ...reporters, ...args], { stdio: "inherit", env, shell })
   try {
     const results = resultsOf(JSON.parse(readFileSync(report, "utf8")))

@@ -213,7 +213,7 @@ export const runTests = async (root: string, files: ReadonlyArray<string>, secon
     ...(files.length > fewFiles ? [] : ["--maxWorkers=1"]),
     ...files
   ]
-  const env = { ...outerEnvironment(), COMPLETE: undefined, NODE_OPTIONS: "--max-old-space-size=3072" }
+  const env = { ...outerEnvironment(), TEST_COMPLETE: undefined, NODE_OPTIONS: "--max-old-space-size=3072" }
   const end = await runNode([vitest, ...args], { cwd: root, env, stdio: "ignore" }, seconds * 1000)
   if (end === "timeout") return { test: `timed out after ${seconds} seconds` }
   if (end === 0) return undefined
