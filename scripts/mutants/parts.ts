@@ -56,7 +56,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "router.queueOf(id)?.part.markDiverged(isDeclared)",
     replace: "parts.forEach((part) => id !== \"\" && part.markDiverged(isDeclared))",
     removes: "discards only the part that has diverged",
-    test: "packages/raft/test/internal/driver/health/divergenceCheck.parts.test.ts"
+    test: "packages/raft/test/internal/checks/divergence/divergenceCheck.parts.test.ts"
   },
   {
     name: "part-with-a-backlog-becomes-leader",
@@ -80,7 +80,7 @@ export const parts: ReadonlyArray<Row> = [
     find: " || check.isDisputedWithout(to)",
     replace: "",
     removes: "offers no snapshot for a rebuild while its state differs from a third member's",
-    test: "packages/raft/test/internal/driver/repair/rebuild.parts.search.test.ts"
+    test: "packages/raft/test/internal/checks/repair/rebuild.parts.search.test.ts"
   },
   {
     name: "rebuild-precedes-an-older-snapshot",
@@ -88,7 +88,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "    if (applier.isRestorePending()) return\n",
     replace: "",
     removes: "leaves the repair to a snapshot that the leader has already sent",
-    test: "packages/raft/test/internal/driver/repair/rebuild.parts.search.test.ts"
+    test: "packages/raft/test/internal/checks/repair/rebuild.parts.search.test.ts"
   },
   {
     name: "idle-leader-keeps-a-suspect-snapshot",
@@ -96,7 +96,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "      else requestEntry()\n",
     replace: "",
     removes: "appends an entry so that an idle leader can replace its snapshot after a rebuild",
-    test: "packages/raft/test/internal/driver/repair/rebuild.parts.search.test.ts"
+    test: "packages/raft/test/internal/checks/repair/rebuild.parts.search.test.ts"
   },
   {
     name: "copy-outvotes-a-correct-state",
@@ -104,7 +104,7 @@ export const parts: ReadonlyArray<Row> = [
     find: "!copies.has(id)",
     replace: "(copies.has(id) || id !== \"\")",
     removes: "does not count an unconfirmed copy toward the majority that outvotes a state",
-    test: "packages/raft/test/internal/driver/repair/rebuild.safety.search.test.ts"
+    test: "packages/raft/test/internal/checks/repair/rebuild.safety.search.test.ts"
   },
   {
     name: "rebuild-trusts-an-old-hash",
@@ -112,6 +112,6 @@ export const parts: ReadonlyArray<Row> = [
     find: "      this.hashes.forget(id, index)\n",
     replace: "",
     removes: "hashes its state again before another member copies its snapshot",
-    test: "packages/raft/test/internal/driver/repair/rebuild.parts.search.test.ts"
+    test: "packages/raft/test/internal/checks/repair/rebuild.parts.search.test.ts"
   }
 ]

@@ -7,8 +7,8 @@
 import * as Effect from "effect/Effect"
 import type { WriteId } from "../../engine/data/Durability.ts"
 import type { Storage, StorageError, StorageWrite } from "../../Storage.ts"
+import type { EngineClock } from "../primitives/engineClock.ts"
 import { SerialTasks } from "../primitives/serialTasks.ts"
-import type { EngineClock } from "./engineClock.ts"
 
 export interface LogWriter {
   readonly push: (write: WriteId, change: StorageWrite) => void

@@ -3,9 +3,9 @@
  */
 import * as Effect from "effect/Effect"
 import type { Index } from "../../engine/data/LogPosition.ts"
-import type { ApplyTarget } from "./applyTarget.ts"
-import type { DivergenceCheck } from "./health/divergenceCheck.ts"
-import type { ServingStatus } from "./servingStatus.ts"
+import type { DivergenceCheck } from "../checks/divergence/divergenceCheck.ts"
+import type { ServingStatus } from "../checks/servingStatus.ts"
+import type { ApplyTarget } from "../machine/applyTarget.ts"
 
 export interface Options {
   readonly machine: Pick<ApplyTarget, "discardReplies" | "holdReplies" | "notify">

@@ -6,7 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as FiberHandle from "effect/FiberHandle"
-import type { EngineClock } from "./engineClock.ts"
+import type { EngineClock } from "../primitives/engineClock.ts"
 
 export interface Timer {
   /** Sets the deadline, in milliseconds on the engine clock; infinity for never. */

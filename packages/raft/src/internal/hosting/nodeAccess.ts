@@ -1,7 +1,7 @@
 /** Internal node APIs that typed services and `RequestServer` need in addition to the public `Raft` service. */
 import type * as Effect from "effect/Effect"
 import type { Notes } from "../../Transport.ts"
-import type { Alarm } from "../driver/health/alarms.ts"
+import type { Alarm } from "../alarms/alarms.ts"
 import type { HistoryEvent } from "../observability/history/eventHistory.ts"
 import type { LeaderChange } from "../observability/history/leaderHistory.ts"
 import * as Attachment from "../primitives/attachment.ts"

@@ -15,9 +15,9 @@ import * as Sizes from "../../engine/data/Sizes.ts"
 import { isLeader, type State } from "../../engine/data/State.ts"
 import { firstKept, isSending } from "../../engine/rules/snapshots/Compaction.ts"
 import { type Fatal, MembershipError } from "../../RaftError.ts"
-import { isSoleMember } from "../driver/health/stateHashes.ts"
+import type { StateGuard } from "../checks/stateGuard.ts"
 import type { AdminRequests } from "../driver/requests/adminRequests.ts"
-import type { StateGuard } from "../driver/stateGuard.ts"
+import { isSoleMember } from "../machine/stateHolders.ts"
 
 /** Whether the change adds a member that applies entries. */
 const addsState = ({ log }: State, change: Change): boolean => {

@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
 import { type Command, CommandUnsupported, hasSnapshots, type StateMachine } from "../../StateMachine.ts"
-import { partSet } from "../driver/partSet.ts"
+import { partSet } from "../machine/partSet.ts"
 import { type HostedPart, requestTo } from "./hostedPart.ts"
 import * as PartSnapshots from "./partSnapshots.ts"
 import * as Routing from "./routing.ts"

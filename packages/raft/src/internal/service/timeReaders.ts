@@ -1,5 +1,5 @@
 /** Finds out whether the application's handlers may read `now`, their fourth parameter. */
-import { isChecked } from "../driver/replay/replayTrace.ts"
+import { isChecked } from "../machine/replayTrace.ts"
 import type { HostedService } from "./multiService.ts"
 
 /**

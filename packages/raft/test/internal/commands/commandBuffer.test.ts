@@ -6,7 +6,7 @@ import { CommandBuffer } from "../../../src/internal/commands/commandBuffer.ts"
 import { stamp } from "../../../src/internal/commands/entryFormat.ts"
 import * as Deduplicate from "../../../src/internal/commands/sessions/deduplicate.ts"
 import { SessionTable } from "../../../src/internal/commands/sessions/sessionTable.ts"
-import { PackedCommands } from "../../../src/internal/driver/packedCommands.ts"
+import { PackedCommands } from "../../../src/internal/machine/packedCommands.ts"
 import { SeededRandom } from "../../fixtures/SeededRandom.ts"
 
 const characters = ["a", "7", "\"", "\u0001", "\u007f", "é", "語", "🙂", "\ud800", "x".repeat(100)]

@@ -2,8 +2,8 @@ import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { TestClock } from "effect/testing"
-import { EngineClock } from "../../../src/internal/driver/engineClock.ts"
 import * as LogWriter from "../../../src/internal/driver/logWriter.ts"
+import { EngineClock } from "../../../src/internal/primitives/engineClock.ts"
 
 it.effect("a closing node finishes its in-flight and queued writes", () =>
   Effect.gen(function*() {

@@ -8,7 +8,7 @@
 import type { Run } from "../../../engine/data/Log.ts"
 import type { Index, LogPosition, Term } from "../../../engine/data/LogPosition.ts"
 import type { Command } from "../../../StateMachine.ts"
-import type { PackedCommands } from "../../driver/packedCommands.ts"
+import type { PackedCommands } from "../../machine/packedCommands.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
 
 /**

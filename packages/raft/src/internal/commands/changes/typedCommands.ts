@@ -1,7 +1,7 @@
 /**
  * Separates the commands of typed services from the commands of parts, such as SQL. A typed command is a JSON array.
  */
-import { PackedCommands } from "../../driver/packedCommands.ts"
+import { PackedCommands } from "../../machine/packedCommands.ts"
 import type { AppliedEntries } from "./changeBuffer.ts"
 
 const bracket = 0x5b

@@ -3,7 +3,7 @@
  * reaches a command or stored state of that service, so a release that only lists a service can be rolled back.
  */
 import { typedId } from "../../../shared/SnapshotSections.ts"
-import { PackedCommands } from "../../driver/packedCommands.ts"
+import { PackedCommands } from "../../machine/packedCommands.ts"
 import * as Attachment from "../../primitives/attachment.ts"
 import {
   enabledBy,

@@ -1,7 +1,7 @@
 /** Extracts the commands from log entries, and filters out duplicates with the `SessionTable`. */
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import { type Entries, Kind, kindAt, payloadAt } from "../../../Entries.ts"
-import { PackedCommands } from "../../driver/packedCommands.ts"
+import { PackedCommands } from "../../machine/packedCommands.ts"
 import { decode, find, findNumbered, type SequenceId } from "../entryFormat.ts"
 import type { SessionTable } from "./sessionTable.ts"
 

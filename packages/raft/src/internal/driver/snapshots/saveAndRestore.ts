@@ -19,9 +19,9 @@ import { Backoff } from "../../../shared/Backoff.ts"
 import * as Monotonic from "../../../shared/Monotonic.ts"
 import { SnapshotUnavailable, SnapshotUnsupported } from "../../../StateMachine.ts"
 import { snapshotBytes, type SnapshotTaken, type Storage, type StorageError } from "../../../Storage.ts"
+import { uncheckedSnapshot } from "../../checks/replay/replayAdvice.ts"
+import type { ApplyTarget, Taken } from "../../machine/applyTarget.ts"
 import { messageOf } from "../../primitives/defects.ts"
-import type { ApplyTarget, Taken } from "../applyTarget.ts"
-import { uncheckedSnapshot } from "../replay/replayAdvice.ts"
 import { SnapshotBackpressure } from "./snapshotBackpressure.ts"
 
 export interface SaveAndRestore {

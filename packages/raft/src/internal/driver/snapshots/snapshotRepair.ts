@@ -13,8 +13,8 @@ import type { State } from "../../../engine/data/State.ts"
 import { Unknown } from "../../../RaftError.ts"
 import * as Checksum from "../../../shared/Checksum.ts"
 import type { Storage, StorageError } from "../../../Storage.ts"
-import type { Alarms } from "../health/alarms.ts"
-import type { Parts as RebuildParts } from "../repair/rebuild.ts"
+import type { Alarms } from "../../alarms/alarms.ts"
+import type { Parts as RebuildParts } from "../../checks/repair/rebuild.ts"
 
 export interface Options {
   readonly storage: Pick<Storage["Service"], "readSnapshot">

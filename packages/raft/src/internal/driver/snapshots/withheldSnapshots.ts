@@ -5,7 +5,7 @@ import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import { isVoter, isWitness } from "../../../engine/data/membership/Membership.ts"
 import type { InstallSnapshot } from "../../../engine/data/Message.ts"
 import { isLeader, type State } from "../../../engine/data/State.ts"
-import type { StateGuard } from "../stateGuard.ts"
+import type { StateGuard } from "../../checks/stateGuard.ts"
 
 /**
  * The members that can report a state hash. Excludes `to`, witnesses, and members that are unresponsive, blocked or in

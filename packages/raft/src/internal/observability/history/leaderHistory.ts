@@ -17,9 +17,9 @@ import { isVoter, reachable } from "../../../engine/data/membership/Membership.t
 import type { Handle, State } from "../../../engine/data/State.ts"
 import * as Explain from "../../../engine/Explain.ts"
 import type { Notes } from "../../../Transport.ts"
-import type { OperatorStore } from "../../driver/health/operatorStore.ts"
+import type { OperatorStore } from "../../alarms/operatorStore.ts"
 import type { Current } from "../../driver/loop.ts"
-import * as JsonChannel from "../../driver/peers/jsonChannel.ts"
+import * as JsonChannel from "../../primitives/jsonChannel.ts"
 
 /** A change of leader. */
 export interface LeaderChange {

@@ -16,8 +16,8 @@ import {
   Unreachable
 } from "../../../RaftError.ts"
 import type { Peer } from "../../../Transport.ts"
-import * as Alarms from "../../driver/health/alarms.ts"
-import type { ChunkRequest, ExportedChunk } from "../../driver/snapshots/snapshotExport.ts"
+import * as Alarms from "../../alarms/alarms.ts"
+import type { ChunkRequest, ExportedChunk } from "../../machine/snapshotExport.ts"
 import * as EventHistory from "../../observability/history/eventHistory.ts"
 import type { LeaderChange } from "../../observability/history/leaderHistory.ts"
 import * as Diagnostics from "../../observability/status/diagnostics.ts"

@@ -1,5 +1,5 @@
 /** The source text of the application's command handlers, with which the replay check notices an edit. */
-import { isChecked } from "../../driver/replay/replayTrace.ts"
+import { isChecked } from "../../machine/replayTrace.ts"
 import type { HostedService } from "../multiService.ts"
 
 /** The keys are display names. Each version of a command has its own, so a declared edit changes no source. */

@@ -3,7 +3,7 @@ import { Effect, Fiber, Random, Result, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { ChangeBuffer } from "../../../../src/internal/commands/changes/changeBuffer.ts"
-import { PackedCommands } from "../../../../src/internal/driver/packedCommands.ts"
+import { PackedCommands } from "../../../../src/internal/machine/packedCommands.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import { settle } from "../../../fixtures/VirtualTime.ts"
 

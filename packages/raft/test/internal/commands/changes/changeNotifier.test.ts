@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { Fatal } from "effect-raft/RaftError"
 import { ChangeNotifier } from "../../../../src/internal/commands/changes/changeNotifier.ts"
-import { PackedCommands } from "../../../../src/internal/driver/packedCommands.ts"
+import { PackedCommands } from "../../../../src/internal/machine/packedCommands.ts"
 import * as ChangeStream from "../../../../src/internal/service/watch/changeStream.ts"
 import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
 

@@ -17,7 +17,7 @@ import {
 import { Proposals } from "../../../../src/internal/commands/proposals.ts"
 import { read } from "../../../../src/internal/commands/sessions/deduplicate.ts"
 import { maxSessions, SessionTable } from "../../../../src/internal/commands/sessions/sessionTable.ts"
-import { PackedCommands } from "../../../../src/internal/driver/packedCommands.ts"
+import { PackedCommands } from "../../../../src/internal/machine/packedCommands.ts"
 import { defaults } from "../../../../src/RaftConfig.ts"
 import type { Notes } from "../../../../src/Transport.ts"
 import { collectGarbage } from "../../../fixtures/collectGarbage.ts"

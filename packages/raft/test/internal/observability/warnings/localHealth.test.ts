@@ -1,7 +1,7 @@
 /** Tests the warnings that a node reports about its own health. */
 import { assert, describe, it } from "@effect/vitest"
 import type { State } from "effect-raft/engine"
-import * as DiskLoss from "../../../../src/internal/driver/health/diskAlarms.ts"
+import * as DiskLoss from "../../../../src/internal/alarms/diskAlarms.ts"
 import * as Status from "../../../../src/internal/observability/status/status.ts"
 import { LocalHealth } from "../../../../src/internal/observability/warnings/localHealth.ts"
 import { Corrupt } from "../../../../src/Storage.ts"

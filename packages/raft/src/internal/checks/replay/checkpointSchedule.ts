@@ -1,0 +1,60 @@
+/** When a sole member saves its checkpoint: soon after a change, within 1% of its time, and at shutdown. */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Semaphore from "effect/Semaphore"
+import { Backoff } from "../../../shared/Backoff.ts"
+import type { EngineClock } from "../../primitives/engineClock.ts"
+import { TimeBudget } from "../../primitives/timeBudget.ts"
+
+/** The delay after a change, in milliseconds. One save thus covers a burst of commands. */
+const saveDelay = 50
+
+/** The backoff after a failed save, in milliseconds. */
+const backoffLimits = { first: 1000, longest: 60_000 }
+
+export interface SaveResult {
+  readonly hasFailed: boolean
+  /** The size of the state, if it was encoded. */
+  readonly bytes?: number
+}
+
+/**
+ * The CPU time that a save of this size can need, in milliseconds. The rest of its duration is a wait for the disk or
+ * for other work. If that counted too, one slow fsync would leave even a tiny state unsaved for a minute.
+ */
+const maxCostOf = (bytes = Number.POSITIVE_INFINITY): number => 5 + bytes / 50_000
+
+export class CheckpointSchedule {
+  private readonly clock: Pick<EngineClock, "now">
+  private readonly isUnsaved = Latch.makeUnsafe()
+  /** Saves the state after any save that is in progress. */
+  readonly saveNow: Effect.Effect<SaveResult>
+
+  constructor(clock: Pick<EngineClock, "now">, save: Effect.Effect<SaveResult>) {
+    this.clock = clock
+    this.saveNow = Semaphore.makeUnsafe(1).withPermit(save)
+  }
+
+  /** Whether a save is waiting for its turn. */
+  get isRequested(): boolean {
+    return this.isUnsaved.isOpen()
+  }
+
+  request(): void {
+    this.isUnsaved.openUnsafe()
+  }
+
+  readonly run: Effect.Effect<never> = Effect.gen({ self: this }, function*() {
+    const [{ clock }, budget, backoff] = [this, new TimeBudget(), new Backoff(backoffLimits)]
+    while (true) {
+      yield* this.isUnsaved.await
+      yield* Effect.sleep(Math.max(saveDelay, budget.exhaustedUntil - clock.now()))
+      this.isUnsaved.closeUnsafe()
+      const start = clock.now()
+      const { bytes, hasFailed } = yield* this.saveNow
+      budget.charge(Math.min(clock.now() - start, maxCostOf(bytes)), clock.now())
+      if (!hasFailed) backoff.succeeded()
+      else yield* Effect.map(Effect.sleep(backoff.failed(clock.now())), () => this.request())
+    }
+  })
+}

@@ -1,0 +1,85 @@
+/** What the typed services report to the replay check while they run. */
+import * as Effect from "effect/Effect"
+import type { Index } from "../../engine/data/LogPosition.ts"
+import { crc32 } from "../../shared/Checksum.ts"
+import type { KeptState } from "../../StateMachine.ts"
+
+/** The state hash of each service, by service ID. The first word of a hash is its `KeptState.form`. */
+export type ServiceHashes = Readonly<Record<string, string>>
+
+/** Only hashes of the same form can be compared. */
+export const formOf = (state: string): string | undefined => state.split(" ")[0]
+
+/** The library's own services are not checked, so that a library upgrade cannot stop a node. */
+export const isChecked = (id: string): boolean => !id.startsWith("effect-raft/")
+
+export class ReplayTrace {
+  /** The source text of each command handler, by display name. */
+  readonly sources: ReadonlyMap<string, string>
+  /** Increases whenever the application's handlers run. It is 0 after a restore. */
+  activity = 0
+  /** The handlers whose source has changed since they last matched a hash. */
+  readonly edited = new Set<string>()
+  /** The index at which each of those handlers has first run. */
+  readonly unverified = new Map<string, Index>()
+  /** Unsupported commands up to this index are skipped, because a checkpoint may replace the state. */
+  skipUpTo: Index = 0
+  /** Why the first skipped command was unsupported. */
+  skipped: string | undefined
+  /** The latest capture. It gets its hashes once its bytes have been read to the end. */
+  latest: { readonly activity: number; hashes?: ServiceHashes } = { activity: 0 }
+
+  constructor(sources: ReadonlyMap<string, string> = new Map()) {
+    this.sources = sources
+  }
+
+  onCommand(name: string, index: Index): void {
+    if (this.edited.has(name) && !this.unverified.has(name)) this.unverified.set(name, index)
+  }
+
+  /** Whether to skip this unsupported command. */
+  skips(index: Index, reason: string): boolean {
+    if (index <= this.skipUpTo) this.skipped ??= reason
+    return index <= this.skipUpTo
+  }
+
+  onRestored(): void {
+    this.activity = 0
+    this.unverified.clear()
+  }
+
+  /** Forgets the replay that a checkpoint has replaced. An edited handler is unverified again if it runs afterwards. */
+  onOverruled(): void {
+    this.unverified.clear()
+    this.skipped = undefined
+  }
+
+  /** Wraps a capture whose bytes are those of `services`, so that one pass also hashes each service. */
+  observe(state: KeptState, services: ReadonlyArray<readonly [id: string, KeptState]> | undefined): KeptState {
+    const capture: ReplayTrace["latest"] = this.latest = { activity: this.activity }
+    return services === undefined ? state : {
+      form: state.form,
+      *bytes() {
+        const hashes = new Map<string, string>()
+        for (const [id, { bytes, form }] of services) {
+          let sum = 0
+          for (const chunk of bytes()) {
+            sum = crc32(chunk, sum)
+            yield chunk
+          }
+          if (isChecked(id)) hashes.set(id, `${form} ${sum}`)
+        }
+        capture.hashes = Object.fromEntries(hashes)
+      }
+    }
+  }
+
+  /** Hashes the latest capture at full speed. The result is empty if the state cannot be hashed. */
+  hash(state: KeptState): Effect.Effect<ServiceHashes> {
+    const { latest } = this
+    return Effect.gen(function*() {
+      for (const _ of state.bytes()) yield* Effect.yieldNow
+      return latest.hashes ?? {}
+    }).pipe(Effect.catchDefect(() => Effect.succeed({})))
+  }
+}

@@ -1,0 +1,25 @@
+/** The driver's access to a node's typed services, apart from its parts. */
+import type * as Effect from "effect/Effect"
+import type * as Stream from "effect/Stream"
+import type { Index } from "../../engine/data/LogPosition.ts"
+import type { KeptState, StateMachine } from "../../StateMachine.ts"
+import * as Attachment from "../primitives/attachment.ts"
+import type { ReplayTrace } from "./replayTrace.ts"
+
+export interface TypedMachine extends Pick<StateMachine["Service"], "agree" | "restore" | "snapshot"> {
+  readonly trace: ReplayTrace
+  /** Whether a handler of the application may read the cluster time, so that even an idle cluster must log it. */
+  readonly readsTime: boolean
+  /** The capabilities of the default services. They need feature level 2, so that a cluster can roll back to 0.5.0. */
+  readonly deferred: ReadonlyArray<string>
+  readonly keep: () => KeptState
+  /** When a command's rollout ends, the listener receives the last index that needs the previous handler. */
+  readonly onRolledOut: (listener: (index: Index) => void) => void
+  /** Like `snapshot`, but captures the state synchronously. */
+  readonly encode: () => Stream.Stream<Uint8Array>
+  /** Restores a state that was encoded at the current log position. */
+  readonly replace: <E>(state: Stream.Stream<Uint8Array, E>) => Effect.Effect<void, E>
+}
+
+/** Attached to the `StateMachine` of a node that has typed services. */
+export const typedMachine = Attachment.make<TypedMachine>("TypedMachine")

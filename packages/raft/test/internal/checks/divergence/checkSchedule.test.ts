@@ -1,0 +1,108 @@
+/** Tests when a node requests state hashes from its peers, which never respond, and that it is idle in between. */
+import { assert, describe, it } from "@effect/vitest"
+import { Clock, Effect } from "effect"
+import * as Text from "effect-raft/shared/Text"
+import { TestClock } from "effect/testing"
+import { DivergenceCheck, type Options } from "../../../../src/internal/checks/divergence/divergenceCheck.ts"
+import { EngineClock } from "../../../../src/internal/primitives/engineClock.ts"
+import { membership } from "../../../fixtures/Nodes.ts"
+
+const start = Effect.fnUntraced(function*(options: Partial<Options>) {
+  const clock = yield* Clock.Clock
+  /** The times of requests to n2, the number of local hash requests, and the number of membership reads. */
+  const seen = { requests: new Array<number>(), hashRequests: 0, membershipReads: 0 }
+  const send = (to: string, note: Uint8Array) => {
+    if (to === "n2" && !Text.decode(note).includes("state")) seen.requests.push(clock.currentTimeMillisUnsafe())
+    return true
+  }
+  let done = 0
+  const reach = (index: number) =>
+    Effect.andThen(Effect.sync(() => divergenceCheck.reached(done = index)), Effect.yieldNow)
+  const divergenceCheck: DivergenceCheck = new DivergenceCheck({
+    id: "n1",
+    clock: new EngineClock(clock),
+    repairs: false,
+    alarms: { all: [], resolve: () => {}, has: () => false, raise: () => {} },
+    membership: () => (seen.membershipReads++, membership(["n1", "n2", "n3"])),
+    notes: { send, listen: () => {} },
+    leaderLastIndex: () => undefined,
+    lastAtStart: 5,
+    keep: () => ({ form: "a", bytes: () => [] }),
+    onHashRequested: () => (seen.hashRequests++, divergenceCheck.reached(done)),
+    onDiverged: () => {},
+    ...options
+  })
+  yield* Effect.forkChild(divergenceCheck.run, { startImmediately: true })
+  return { reach, seen }
+})
+
+describe("a node that has applied its log after startup", () => {
+  it.effect("requests hashes with exponential backoff, and is idle in between", () =>
+    Effect.gen(function*() {
+      const { reach, seen } = yield* start({})
+      yield* reach(5)
+      yield* TestClock.adjust(2000)
+      // After 100 ms it has only sent its own hash.
+      assert.deepStrictEqual(seen.requests, [300, 700, 1500])
+      assert.isBelow(seen.membershipReads, 50)
+    }))
+
+  it.effect("requests a check immediately if another entry follows", () =>
+    Effect.gen(function*() {
+      const { reach, seen } = yield* start({})
+      yield* Effect.forEach([4, 6], reach)
+      assert.deepStrictEqual(seen.requests, [0])
+    }))
+
+  it.effect.each<[string, Partial<Options>, ReadonlyArray<number>]>([
+    ["it has applied only part of its log", {}, [4]],
+    ["its log was empty", { lastAtStart: 0 }, []],
+    ["it is not a member", { id: "n4" }, [5]]
+  ])("requests no hashes if %s", ([, options, indexes]) =>
+    Effect.gen(function*() {
+      const { reach, seen } = yield* start(options)
+      yield* Effect.forEach(indexes, reach)
+      yield* TestClock.adjust(60_000)
+      assert.deepStrictEqual([seen.requests, seen.hashRequests], [[], 0])
+    }))
+})
+
+it.effect.each(
+  [
+    ["a follower", undefined],
+    ["a leader that waits for responses", 1000]
+  ] as const
+)("entries do not wake the divergence check of %s", ([, last]) =>
+  Effect.gen(function*() {
+    const { reach, seen } = yield* start({ lastAtStart: 0, leaderLastIndex: () => last })
+    const before = seen.membershipReads
+    for (let index = 1; index < 100; index++) yield* reach(index)
+    assert.strictEqual(seen.membershipReads, before)
+  }))
+
+it.effect("an iteration without entries does not wake the divergence check after startup", () =>
+  Effect.gen(function*() {
+    const { reach, seen } = yield* start({})
+    yield* reach(5)
+    yield* TestClock.adjust(1)
+    const before = seen.membershipReads
+    for (let iteration = 0; iteration < 100; iteration++) yield* reach(5)
+    assert.strictEqual(seen.membershipReads, before)
+  }))
+
+it.effect("a process pause during hashing does not suspend the checks", () =>
+  Effect.gen(function*() {
+    const clock = new EngineClock(yield* Clock.Clock)
+    const now = clock.now.bind(clock)
+    let [paused, last] = [0, 1]
+    clock.now = () => now() + paused
+    const bytes = () => (paused = 60_000, [new Uint8Array(1)])
+    const keep = () => ({ form: "a", bytes })
+    const { reach, seen } = yield* start({ clock, keep, lastAtStart: 0, leaderLastIndex: () => last })
+    yield* reach(1)
+    yield* TestClock.adjust(2000)
+    const before = seen.requests.length
+    yield* reach(last = 2)
+    yield* TestClock.adjust(15_000)
+    assert.isAbove(seen.requests.length, before)
+  }))
