@@ -1,6 +1,6 @@
 /** Runs each command of the operations guide, in order, against real processes. */
 import { Program } from "@effect-raft/cli"
-import { NodeServices } from "@effect/platform-node"
+import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { TestConsole } from "effect/testing"

@@ -4,7 +4,8 @@
  * - `own-hangup`: the application has its own SIGHUP listener
  * - `thread`: the node runs in a worker thread, and its disk is full
  */
-import { NodeHttpServer, NodeRuntime } from "@effect/platform-node"
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect, Layer, Logger, Schema } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, Replicated } from "effect-raft"
 import { Failed, Storage, StorageError } from "effect-raft/Storage"

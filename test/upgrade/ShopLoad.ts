@@ -4,7 +4,7 @@
  */
 import * as Sql from "@effect-raft/sql"
 import { TcpTransport } from "@effect-raft/transport"
-import { NodeRuntime } from "@effect/platform-node"
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect, Layer, Logger, Schedule, Schema } from "effect"
 import { Locks, Raft, Replicated } from "effect-raft"
 import { SqlClient } from "effect/sql"

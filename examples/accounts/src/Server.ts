@@ -1,5 +1,5 @@
 /** The HTTP server. At shutdown it finishes open requests, but does not wait for streams or idle connections. */
-import { NodeHttpServer } from "@effect/platform-node"
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import { Config, Context, Effect, Latch, Layer, Schedule } from "effect"
 import * as Environment from "effect-raft/Environment"
 import { createServer } from "node:http"

@@ -2,7 +2,7 @@
 import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
-import { NodeRuntime } from "@effect/platform-node"
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Layer } from "effect"
 import { Logging, Raft } from "effect-raft"
 import * as Environment from "effect-raft/Environment"

@@ -1,6 +1,6 @@
 /** The audit log passes the conformance suite, and the suite finds bugs that are seeded into it. */
 import * as PartTest from "@effect-raft/testing/PartTest"
-import { NodeFileSystem } from "@effect/platform-node"
+import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import type { Part } from "effect-raft"

@@ -1,6 +1,6 @@
 /** Runs a worker as a remote client, with the same settings as the nodes. It only prints each job. */
 import { TcpTransport } from "@effect-raft/transport"
-import { NodeRuntime } from "@effect/platform-node"
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect, Layer } from "effect"
 import { Logging, Raft, Replicated } from "effect-raft"
 import { Jobs } from "./Jobs.ts"

@@ -2,7 +2,7 @@
 import { RaftNode } from "@effect-raft/node"
 import * as Stores from "@effect-raft/stores"
 import { TcpTransport } from "@effect-raft/transport"
-import { NodeClusterSocket } from "@effect/platform-node"
+import * as NodeClusterSocket from "@effect/platform-node/NodeClusterSocket"
 import { Config, Effect, Layer, Option } from "effect"
 import * as Environment from "effect-raft/Environment"
 import { ClusterWorkflowEngine, RunnerAddress } from "effect/cluster"

@@ -2,7 +2,7 @@
 import { Program } from "@effect-raft/cli"
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
-import { NodeServices } from "@effect/platform-node"
+import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect, Stream } from "effect"
 import { Log, Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"

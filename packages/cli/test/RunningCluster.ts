@@ -1,6 +1,6 @@
 /** An in-memory cluster in virtual time, with `effect-raft` connected to it. */
 import { Program } from "@effect-raft/cli"
-import { NodeServices } from "@effect/platform-node"
+import * as NodeServices from "@effect/platform-node/NodeServices"
 import { ConfigProvider, Effect, Layer, Option, References } from "effect"
 import { Transport } from "effect-raft/Transport"
 import * as Stdio from "effect/Stdio"

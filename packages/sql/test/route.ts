@@ -1,6 +1,6 @@
 /** Helpers that serve a member's route on a loopback port. */
 import * as Sql from "@effect-raft/sql"
-import { NodeHttpServer } from "@effect/platform-node"
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import { Context, type Duration, Effect, Layer } from "effect"
 import { HttpRouter } from "effect/http"
 import { SqlClient } from "effect/sql"

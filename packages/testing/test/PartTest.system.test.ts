@@ -1,6 +1,6 @@
 /** `PartTest` accepts a correct state machine, and rejects one with a bug that would harm a cluster. */
 import * as PartTest from "@effect-raft/testing/PartTest"
-import { NodeFileSystem } from "@effect/platform-node"
+import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Logger, Stream } from "effect"
 import type { Part } from "effect-raft"

@@ -1,5 +1,5 @@
 import * as ClientRoute from "@effect-raft/transport/ClientRoute"
-import { NodeHttpServer } from "@effect/platform-node"
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Schema, Scope } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"

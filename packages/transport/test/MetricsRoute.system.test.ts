@@ -1,5 +1,5 @@
 import * as MetricsRoute from "@effect-raft/transport/MetricsRoute"
-import { NodeHttpServer } from "@effect/platform-node"
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Metric, Schema } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"

@@ -1,5 +1,5 @@
 import * as WatchRoute from "@effect-raft/transport/WatchRoute"
-import { NodeHttpServer } from "@effect/platform-node"
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, HashMap, Layer, Option, Result, Schema, Scope } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"

@@ -1,5 +1,5 @@
 import * as Backup from "@effect-raft/storage/Backup"
-import { NodeServices } from "@effect/platform-node"
+import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { Membership } from "effect-raft/engine"

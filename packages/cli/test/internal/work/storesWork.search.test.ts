@@ -1,7 +1,7 @@
 import { Program } from "@effect-raft/cli"
 import * as Stores from "@effect-raft/stores"
 import { RunningClock } from "@effect-raft/testing"
-import { NodeServices } from "@effect/platform-node"
+import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Layer, References, Schema } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"

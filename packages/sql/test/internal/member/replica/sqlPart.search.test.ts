@@ -1,6 +1,6 @@
 /** The contract of a part, for a database in a file. */
 import * as PartTest from "@effect-raft/testing/PartTest"
-import { NodeFileSystem } from "@effect/platform-node"
+import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Effect, Stream } from "effect"
 import { join } from "node:path"
 import { SelfRepair } from "../../../../src/internal/member/divergence/selfRepair.ts"
