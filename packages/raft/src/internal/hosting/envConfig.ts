@@ -20,11 +20,11 @@ export const members: Environment.Kind<ReadonlyArray<MemberList.Named>> = {
 const attributes: Environment.Kind<Readonly<Record<string, string>>> = {
   expected: "name=value,name=value,…",
   parse: (text) => {
-    const parts = text.split(",").map((part) => part.trim())
-    while (parts.length > 1 && parts.at(-1) === "") parts.pop()
-    const pairs = parts.map((part) => {
-      const end = part.indexOf("=")
-      return [part.slice(0, Math.max(0, end)).trim(), part.slice(end + 1).trim()] as const
+    const items = text.split(",").map((item) => item.trim())
+    while (items.length > 1 && items.at(-1) === "") items.pop()
+    const pairs = items.map((item) => {
+      const end = item.indexOf("=")
+      return [item.slice(0, Math.max(0, end)).trim(), item.slice(end + 1).trim()] as const
     })
     return pairs.some(([name]) => name === "") ? undefined : Object.fromEntries(pairs)
   }

@@ -19,12 +19,12 @@ import * as PendingService from "./pendingService.ts"
 /** Filters the node's change feed down to one service. */
 const sourceOf = (
   feed: ChangeNotifier,
-  parts: HostedServices,
-  part: HostedService,
+  services: HostedServices,
+  service: HostedService,
   codecs: Machine.Options["codecs"]
 ): ChangeStream.Source => {
-  const tags = new Map(Object.keys(part.described.commands).map((tag) => [prefixOf(part, parts) + tag, tag]))
-  return { feed, read: TypedClient.changeOf(part.described, codecs, (name) => tags.get(name)) }
+  const tags = new Map(Object.keys(service.described.commands).map((tag) => [prefixOf(service, services) + tag, tag]))
+  return { feed, read: TypedClient.changeOf(service.described, codecs, (name) => tags.get(name)) }
 }
 
 /** Delays a service's commands until all members run the service. */
@@ -47,13 +47,13 @@ const gated = Effect.fnUntraced(function*(propose: TypedClient.Propose, { isOpen
 })
 
 /** Returns a function that checks whether the cluster has enabled a service. It runs for every command. */
-const enabledIn = (feed: ChangeNotifier, parts: HostedServices, part: HostedService) => {
+const enabledIn = (feed: ChangeNotifier, services: HostedServices, service: HostedService) => {
   let agreed: ReadonlyArray<string> | undefined
   let isOpen = true
   return (): boolean => {
     if (feed.agreed === agreed) return isOpen
     agreed = feed.agreed
-    isOpen = isEnabled(part.described.id, agreed) || (part === parts.first && firstIn(agreed) === undefined)
+    isOpen = isEnabled(service.described.id, agreed) || (service === services.first && firstIn(agreed) === undefined)
     return isOpen
   }
 }
@@ -65,37 +65,37 @@ interface Node extends WatchStream.Node {
   readonly gate: Gate | undefined
 }
 
-export const connect = Effect.fnUntraced(function*(parts: HostedServices, node: Node, options: Raft.Options) {
+export const connect = Effect.fnUntraced(function*(services: HostedServices, node: Node, options: Raft.Options) {
   const { feed, gate, raft } = node
-  const { codecs } = optionsOf(parts)
+  const { codecs } = optionsOf(services)
   const { requestTimeout } = yield* RaftConfig
   const propose = gate === undefined ? node.propose : yield* gated(node.propose, gate)
 
-  const connectOne = Effect.fnUntraced(function*(part: HostedService) {
-    const { id } = part.described
-    const prefix = prefixOf(part, parts)
-    const isOpen = enabledIn(feed, parts, part)
+  const connectOne = Effect.fnUntraced(function*(service: HostedService) {
+    const { id } = service.described
+    const prefix = prefixOf(service, services)
+    const isOpen = enabledIn(feed, services, service)
     const timeout = PendingService.failAfter(
       raft,
       requestTimeout,
-      `${id} is unavailable until all members run it${part.isDefault ? ", and the cluster is finalized" : ""}`,
-      diagnoseLater(part.described, parts.first.described)
+      `${id} is unavailable until all members run it${service.isDefault ? ", and the cluster is finalized" : ""}`,
+      diagnoseLater(service.described, services.first.described)
     )
     const wait = Effect.raceFirst(feed.until(isOpen), timeout)
     const callOf = CallSpans.ofService(id, "internal", CallSpans.attributesOf(options))
     const access = { propose: yield* gated(propose, { isOpen, wait }), read: raft.read }
-    const source = sourceOf(feed, parts, part, codecs)
-    const client = ClientStreams.attach(TypedClient.make(part.described, codecs, access, prefix, callOf), {
+    const source = sourceOf(feed, services, service, codecs)
+    const client = ClientStreams.attach(TypedClient.make(service.described, codecs, access, prefix, callOf), {
       watch: (watched) =>
         Stream.mapEffect(
           WatchStream.results(node, { ...watched, tag: prefix + watched.tag }),
-          TypedClient.queryCompletion(part.described.queries[watched.tag])
+          TypedClient.queryCompletion(service.described.queries[watched.tag])
         ),
       changes: (after) =>
         PendingService.failOnWitness(raft, ChangeStream.stream(after, (from) => ChangeStream.next(source, from)))
     })
     const isReady = () => gate?.isOpen() !== false && isOpen()
-    return { id, client, served: { ...part.described, codecs, prefix, changes: source, isReady } }
+    return { id, client, served: { ...service.described, codecs, prefix, changes: source, isReady } }
   })
-  return yield* Effect.forEach([parts.first, ...parts.others], connectOne)
+  return yield* Effect.forEach([services.first, ...services.others], connectOne)
 })

@@ -22,17 +22,17 @@ import * as CommandFallback from "../service/upgrade/commandFallback.ts"
 import { sourcesOf } from "../service/upgrade/handlerSources.ts"
 import * as ReorderedMembers from "../service/upgrade/reorderedMembers.ts"
 
-export const commandsIn = (parts: HostedServices) => CommandCompatibility.commandsOf(commandsOf(parts))
+export const commandsIn = (services: HostedServices) => CommandCompatibility.commandsOf(commandsOf(services))
 
 const initialLossesOf = ({ first, others }: HostedServices) =>
-  [first, ...others].flatMap((part) => findInitialLoss(part) ?? [])
+  [first, ...others].flatMap((service) => findInitialLoss(service) ?? [])
 
 /**
  * Wraps the storage, so that a new cluster fails to start if a union in the state schema would drop a field of the
  * initial state. A node with existing data still starts, because it must replay its log.
  */
-export const guardNewCluster = (storage: Storage["Service"], parts: HostedServices): Storage["Service"] => {
-  const [lost] = initialLossesOf(parts)
+export const guardNewCluster = (storage: Storage["Service"], services: HostedServices): Storage["Service"] => {
+  const [lost] = initialLossesOf(services)
   if (lost === undefined) return storage
   const reject = Effect.die(new TypeError(`${lost}, or omit the field`))
   return {
@@ -43,18 +43,18 @@ export const guardNewCluster = (storage: Storage["Service"], parts: HostedServic
 }
 
 /** Creates one node's state machine. Warns if an initial state does not round-trip through a snapshot. */
-export const machineOf = Effect.fnUntraced(function*(parts: HostedServices, recordsFirst: boolean) {
-  const services = [parts.first, ...parts.others]
-  for (const warning of services.flatMap(warningsOf)) yield* Effect.logWarning(warning)
+export const machineOf = Effect.fnUntraced(function*(services: HostedServices, recordsFirst: boolean) {
+  const running = [services.first, ...services.others]
+  for (const warning of running.flatMap(warningsOf)) yield* Effect.logWarning(warning)
   const order = new ServiceOrder({
-    listed: parts.first.described.id,
-    running: new Map(services.map(({ described: { commands, id } }) => [id, Object.keys(commands)])),
-    retired: parts.retired,
-    retiredFirst: parts.retiredFirst
+    listed: services.first.described.id,
+    running: new Map(running.map(({ described: { commands, id } }) => [id, Object.keys(commands)])),
+    retired: services.retired,
+    retiredFirst: services.retiredFirst
   })
-  const options = optionsOf({ ...parts, order }, Effect.runSyncWith(yield* Effect.context<never>()))
+  const options = optionsOf({ ...services, order }, Effect.runSyncWith(yield* Effect.context<never>()))
   const { codecs, id, nameOf = (tag: string) => `${id}.${tag}` } = options
-  const commands = commandsIn(parts)
+  const commands = commandsIn(services)
   const checked = { first: id, commands, codecs, nameOf }
   const machine = Machine.make(
     {
@@ -62,13 +62,13 @@ export const machineOf = Effect.fnUntraced(function*(parts: HostedServices, reco
       handlers: observed(options.handlers, yield* HandlerObserver),
       trackRollouts: CommandFallback.trackRollouts(commands),
       recordsFirst,
-      sources: sourcesOf(services),
-      readsTime: readsTime(services),
-      deferred: defaultCapabilities(parts),
+      sources: sourcesOf(running),
+      readsTime: readsTime(running),
+      deferred: defaultCapabilities(services),
       beforeRestore: (agreed) => order.restoring(agreed),
-      losesInitialField: initialLossesOf(parts).length > 0
+      losesInitialField: initialLossesOf(services).length > 0
     },
-    (yield* Machine.NormalizesStates) ? unneededBy(services) : capabilities
+    (yield* Machine.NormalizesStates) ? unneededBy(running) : capabilities
   )
   return StateMachine.of({
     ...hosted.attach(machine, { order, parts: [], isOwn: isTypedInLog }),
@@ -77,31 +77,31 @@ export const machineOf = Effect.fnUntraced(function*(parts: HostedServices, reco
 }, withGuardedLoggers)
 
 /** Like `machineOf`, but also advertises the first service. */
-export const nodeMachineOf = (parts: HostedServices) =>
+export const nodeMachineOf = (services: HostedServices) =>
   Effect.map(
-    machineOf(parts, true),
+    machineOf(services, true),
     (machine) =>
       StateMachine.of({
         ...machine,
-        abilities: [firstCapability(parts.first.described.id), ...machine.abilities ?? []]
+        abilities: [firstCapability(services.first.described.id), ...machine.abilities ?? []]
       })
   )
 
-export const describe = (parts: HostedServices): Description => {
-  const { codecs } = optionsOf(parts)
+export const describe = (services: HostedServices): Description => {
+  const { codecs } = optionsOf(services)
   return {
-    machine: machineOf(parts, false),
-    services: [...[parts.first, ...parts.others].map((part) => part.described.id), ...parts.retired]
-      .map((id) => ({ id, isRetired: parts.retired.includes(id) })),
-    payloads: Record.map(commandsOf(parts), ({ payload }) => payload),
-    commands: commandsOf(parts),
+    machine: machineOf(services, false),
+    services: [...[services.first, ...services.others].map((service) => service.described.id), ...services.retired]
+      .map((id) => ({ id, isRetired: services.retired.includes(id) })),
+    payloads: Record.map(commandsOf(services), ({ payload }) => payload),
+    commands: commandsOf(services),
     queries: Object.fromEntries(
-      [parts.first, ...parts.others].flatMap((part) =>
-        Object.entries(part.described.queries).map(([tag, query]) => [prefixOf(part, parts) + tag, query])
+      [services.first, ...services.others].flatMap((service) =>
+        Object.entries(service.described.queries).map(([tag, query]) => [prefixOf(service, services) + tag, query])
       )
     ),
     isError: Machine.isExpectedError,
     encodeCommand: (tag, payload) => Text.encode(codecs.encodeCommand(tag, payload)),
-    attributes: CommandCompatibility.withCommands(commandsIn(parts))
+    attributes: CommandCompatibility.withCommands(commandsIn(services))
   }
 }

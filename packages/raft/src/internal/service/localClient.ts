@@ -95,8 +95,8 @@ export const changeOf =
   (event: Event): Change | undefined => {
     const [{ at }, { id }] = [event, service]
     if (event._tag === "Due") {
-      const { now, parts = [id] } = event.due
-      return parts.includes(id) ? { _tag: "Due", at, now } : undefined
+      const { now, services = [id] } = event.due
+      return services.includes(id) ? { _tag: "Due", at, now } : undefined
     }
     const { command, reply } = event
     if (isWithoutEffect(reply)) return undefined

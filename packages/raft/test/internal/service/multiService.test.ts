@@ -197,7 +197,7 @@ describe("two services on one node", () => {
     })))
 })
 
-const partOf = (service: object) => {
+const hostedOf = (service: object) => {
   const described = Registry.find(service)
   const snapshots = StateMigrations.make(described, [])
   return { described, snapshots, initial: empty, handlers: functions(5), due: undefined, onDue: undefined }
@@ -210,12 +210,12 @@ const likeOnce = {
 
 describe("the state of several services", () => {
   it("has timed changes only once all members support them", () => {
-    const part = { ...partOf(Votes), due: () => 7, onDue: () => empty }
-    for (const others of [[], [partOf(Likes)]]) {
-      const { due, initial } = optionsOf({ first: part, others, retired: [] })
+    const service = { ...hostedOf(Votes), due: () => 7, onDue: () => empty }
+    for (const others of [[], [hostedOf(Likes)]]) {
+      const { due, initial } = optionsOf({ first: service, others, retired: [] })
       assert.deepStrictEqual([due?.(initial, []), due?.(initial, ["app/Votes+due"])], [Infinity, 7])
     }
-    const { abilities } = optionsOf({ first: part, others: [partOf(Likes)], retired: [] })
+    const { abilities } = optionsOf({ first: service, others: [hostedOf(Likes)], retired: [] })
     assert.deepStrictEqual(
       abilities,
       ["app/Likes beside app/Votes", "app/Votes+due"],
@@ -226,8 +226,8 @@ describe("the state of several services", () => {
   it.effect("is unchanged if a command returns a state that does not round-trip", () =>
     Effect.gen(function*() {
       const wrong = { ...functions(5), Add: () => [{ total: Number.NaN, until: 0 }, 0] }
-      const likes = { ...partOf(Likes), handlers: wrong }
-      const machine = Machine.make(optionsOf({ first: partOf(Votes), others: [likes], retired: [] }))
+      const likes = { ...hostedOf(Likes), handlers: wrong }
+      const machine = Machine.make(optionsOf({ first: hostedOf(Votes), others: [likes], retired: [] }))
       const [reply] = yield* machine.apply([likeOnce])
       assert.instanceOf(reply, CommandFailed)
       assert.strictEqual(yield* machine.read({ tag: "app/Likes/Total", payload: {} }, 1), 0)
@@ -235,7 +235,7 @@ describe("the state of several services", () => {
 
   it.effect("updates only the watchers of the service that changed", () =>
     Effect.gen(function*() {
-      const machine = Machine.make(optionsOf({ first: partOf(Votes), others: [partOf(Likes)], retired: [] }))
+      const machine = Machine.make(optionsOf({ first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] }))
       const query = Effect.fnUntraced(function*(tag: string, last = LocalQueries.noResult) {
         let latest = last
         yield* machine.read(
@@ -253,8 +253,8 @@ describe("the state of several services", () => {
   it.effect("is unchanged if a command fails with a declared error", () =>
     Effect.gen(function*() {
       const failing = { ...functions(5), Add: () => Result.fail("full") }
-      const likes = { ...partOf(Likes), handlers: failing }
-      const machine = Machine.make(optionsOf({ first: partOf(Votes), others: [likes], retired: [] }))
+      const likes = { ...hostedOf(Likes), handlers: failing }
+      const machine = Machine.make(optionsOf({ first: hostedOf(Votes), others: [likes], retired: [] }))
       const [reply] = yield* machine.apply([likeOnce])
       assert.isTrue(Machine.isExpectedError(reply) && reply.error === "full")
       assert.strictEqual(yield* machine.read({ tag: "app/Likes/Total", payload: {} }, 1), 0)
@@ -264,7 +264,9 @@ describe("the state of several services", () => {
 describe("a service whose name starts with the name of a retired service", () => {
   it.effect("keeps its commands", () =>
     Effect.gen(function*() {
-      const machine = Machine.make(optionsOf({ first: partOf(Votes), others: [partOf(Likes)], retired: ["app/Like"] }))
+      const machine = Machine.make(
+        optionsOf({ first: hostedOf(Votes), others: [hostedOf(Likes)], retired: ["app/Like"] })
+      )
       assert.deepStrictEqual(yield* machine.apply([likeOnce]), [2])
     }))
 })
@@ -275,7 +277,7 @@ describe("the snapshot of several services", () => {
 
   it.effect("is rejected by a version that runs only some of them", () =>
     Effect.gen(function*() {
-      const both = { first: partOf(Votes), others: [partOf(Likes)], retired: [] }
+      const both = { first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] }
       const [machine, other] = [Machine.make(optionsOf(both)), Machine.make(optionsOf({ ...both, others: [] }))]
       yield* machine.apply([likeOnce])
       const snapshot = yield* machine.snapshot
@@ -285,7 +287,7 @@ describe("the snapshot of several services", () => {
 
   it.effect("contains only the first service's state until another service has changed", () =>
     Effect.gen(function*() {
-      const options = optionsOf({ first: partOf(Votes), others: [partOf(Likes)], retired: [] })
+      const options = optionsOf({ first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] })
       const machine = Machine.make(options)
       const apply = (index: number, command: string) =>
         machine.apply([{ position: { term: 1, index }, payload: new TextEncoder().encode(command) }])
@@ -308,7 +310,7 @@ describe("a state whose JSON starts like a snapshot envelope", () => {
   ])("is restored as it is: %s", ([, state, value]) =>
     Effect.gen(function*() {
       class Texts extends Replicated.Service<Texts>()("app/Texts", { state, commands: {}, queries: {} }) {}
-      const first = partOf(Texts)
+      const first = hostedOf(Texts)
       for (const retired of [[], ["app/Old"]]) {
         const machine = Machine.make(optionsOf({ first: { ...first, initial: value }, others: [], retired }))
         const other = Machine.make(optionsOf({ first, others: [], retired }))

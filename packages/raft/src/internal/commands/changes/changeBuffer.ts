@@ -24,7 +24,7 @@ export interface Cursor extends LogPosition {
 interface Due {
   readonly now: number
   /** The IDs of the services that were due; undefined if the node runs a single service. */
-  readonly parts: ReadonlyArray<string> | undefined
+  readonly services: ReadonlyArray<string> | undefined
 }
 
 /** An applied command, or a time-driven change that was due. */

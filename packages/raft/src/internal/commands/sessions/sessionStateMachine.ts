@@ -317,7 +317,7 @@ export class SessionStateMachine implements ApplyTarget {
     queryTime.advance()
     forwarding.timeAdvanced(now, readAt)
     if (this.gap !== undefined || (machine.due?.(agreed) ?? Number.POSITIVE_INFINITY) > now) return undefined
-    return { now, parts: machine.wake?.(now, agreed) ?? undefined }
+    return { now, services: machine.wake?.(now, agreed) ?? undefined }
   }
 
   /** Returns an error message if the cluster has agreed on a capability or service order that this version lacks. */

@@ -136,13 +136,13 @@ describe("the change buffer", () => {
   it("keeps changes through empty batches, but evicts them after thousands of timed changes", () => {
     const buffer = new ChangeBuffer()
     add(buffer, 1, 1, 5)
-    const addNone = (first: number, due?: { readonly now: number; readonly parts: undefined }) => {
+    const addNone = (first: number, due?: { readonly now: number; readonly services: undefined }) => {
       const runs = [{ start: first, term: 1 }]
       buffer.add({ first, last: first, runs, due, commands: PackedCommands.of([]), replies: [], bytes: 1 })
     }
     for (let index = 6; index <= 6000; index++) addNone(index)
     assert.deepStrictEqual(read(buffer, at(1)), [2, 3, 4, 5])
-    for (let index = 6001; index <= 12_000; index++) addNone(index, { now: index, parts: undefined })
+    for (let index = 6001; index <= 12_000; index++) addNone(index, { now: index, services: undefined })
     assert.deepStrictEqual(read(buffer, at(1)), ["Missed", at(12_000)])
   })
 
@@ -158,7 +158,7 @@ describe("the change buffer", () => {
         first: 5,
         last: 9,
         runs,
-        due: { now: 1, parts: undefined },
+        due: { now: 1, services: undefined },
         commands: PackedCommands.of(commands),
         replies,
         bytes: 7
@@ -257,7 +257,7 @@ describe("the change buffer", () => {
   it("distinguishes a command from the timed change before it", () => {
     const buffer = new ChangeBuffer()
     const commands = PackedCommands.of([{ position: { term: 1, index: 1 }, payload: bytes }])
-    const due = { now: 5, parts: undefined }
+    const due = { now: 5, services: undefined }
     buffer.add({ first: 1, last: 1, runs: [{ start: 1, term: 1 }], due, commands, replies: [0], bytes: 1 })
     const tagsAfter = (after: Replicated.Cursor | undefined) => {
       const page = buffer.read(after, 10)
