@@ -17,99 +17,16 @@ import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
 import { isCacheSensitive, isPlainData, partsOf, some, someLinked } from "../codec/schema/schemaAst.ts"
-import { isHashed, isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
+import { isHashed, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { wrappedIn } from "../codec/schema/wrappedValues.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
+import { fields, inSteps, ordered, unordered, type Visit } from "./digest.ts"
 
 /** The version of the hash function. It is part of `KeptState.form`. */
 export const version = "content2"
 
-/** The number of words hashed between two yields. */
-const wordsPerStep = 16 * 1024
-
-const float = new DataView(new ArrayBuffer(8))
-
-/** A running 64-bit hash. It is not cryptographic. */
-class Digest {
-  low = 1
-  high = 2
-  /** The words hashed since the last yield. */
-  words = 0
-
-  word(word: number): void {
-    const low = Math.imul(this.low ^ word, 0x9e3779b1)
-    const high = Math.imul(this.high + low | 0, 0x85ebca6b)
-    this.low = low ^ low >>> 15
-    this.high = high ^ high >>> 13
-    this.words++
-  }
-
-  string(text: string): void {
-    this.word(text.length)
-    for (let index = 0; index < text.length; index++) this.word(text.charCodeAt(index))
-  }
-
-  primitive(value: unknown): void {
-    this.word(types.indexOf(typeof value))
-    if (typeof value !== "number" || Number.isNaN(value)) return this.string(String(value))
-    float.setFloat64(0, value)
-    this.word(float.getInt32(0))
-    this.word(float.getInt32(4))
-  }
-}
-
-const types = ["string", "number", "boolean", "object", "undefined", "bigint", "symbol", "function"]
-
-/** Yields an empty chunk whenever other fibers should run. */
-type Steps = Generator<Uint8Array, void>
-
-/** Adds an object to the digest. */
-type Visit = (value: object, digest: Digest) => Steps
-
-const nothing = new Uint8Array(0)
-
-/** Adds values in order. `visitAt` returns the visitor for an index. */
-function* ordered(values: Iterable<unknown>, visitAt: (index: number) => Visit, digest: Digest): Steps {
-  let count = 0
-  digest.word(-1)
-  for (const value of values) {
-    if (isObject(value)) yield* visitAt(count)(value, digest)
-    else digest.primitive(value)
-    count++
-    if (digest.words < wordsPerStep) continue
-    digest.words = 0
-    yield nothing
-  }
-  digest.word(-2 - count)
-}
-
-/** Adds the sum of the values' hashes. */
-function* unordered(values: Iterable<unknown>, visit: Visit, digest: Digest): Steps {
-  const { high, low } = digest
-  const visitAt = () => visit
-  let [lows, highs] = [0, 0]
-  for (const value of values) {
-    digest.low = 1
-    digest.high = 2
-    yield* ordered([value], visitAt, digest)
-    lows = lows + digest.low | 0
-    highs = highs + digest.high | 0
-  }
-  digest.low = low
-  digest.high = high
-  digest.string("unordered")
-  digest.word(lows)
-  digest.word(highs)
-}
-
 const isUnordered = (value: object): value is Iterable<unknown> => HashMap.isHashMap(value) || HashSet.isHashSet(value)
-
-/** Adds the names and values of an object's fields. */
-function* fields(value: object, names: ReadonlyArray<string>, visitOf: (name: string) => Visit, digest: Digest): Steps {
-  yield* ordered(names, anyAt, digest)
-  yield* ordered(names.map((name) => Reflect.get(value, name)), (index) => visitOf(names[index] ?? ""), digest)
-}
 
 /**
  * Returns the declared fields that an instance has. Its constructor derives any other fields. An error's `message` and
@@ -233,12 +150,14 @@ const ofOpaque = (ast: SchemaAST.AST): Visit => {
     : UncheckedCodec.retainingKeys(schema, CompiledParsers.encoder(schema))
   const stripsCaches = isCacheSensitive(ast)
   return (value, digest) => {
+    let encoded: unknown
     try {
-      return ordered([encode(stripsCaches ? withoutUndeclared(ast, value) : value)], anyAt, digest)
+      encoded = encode(stripsCaches ? withoutUndeclared(ast, value) : value)
     } catch (error) {
       if (isExhaustion(error)) throw error
       return any(value, digest)
     }
+    return ordered([encoded], anyAt, digest)
   }
 }
 
@@ -253,14 +172,7 @@ export const layoutOf = (ast: SchemaAST.AST): string => {
 }
 
 /** Creates the hash function for a schema. The function yields empty chunks, and finally the hash. */
-export const make = (ast: SchemaAST.AST): (state: unknown) => Steps => {
+export const make = (ast: SchemaAST.AST): (state: unknown) => Generator<Uint8Array, void> => {
   let visit: Visit | undefined
-  return function*(state) {
-    const digest = new Digest()
-    yield* ordered([state], () => visit ??= visitorOf(ast), digest)
-    const hash = new DataView(new ArrayBuffer(8))
-    hash.setInt32(0, digest.low)
-    hash.setInt32(4, digest.high)
-    yield new Uint8Array(hash.buffer)
-  }
+  return (state) => inSteps(state, () => visit ??= visitorOf(ast))
 }
