@@ -40,7 +40,7 @@ const inspect = (json: unknown): Inspection => {
   return isPlainObject(json) ? inspectObject(json) : { path: "", what: `a ${json.constructor?.name ?? "class"}` }
 }
 
-const isPlainObject = (value: object): boolean => {
+const isPlainObject = (value: object): value is Readonly<Record<string, unknown>> => {
   const prototype: unknown = Object.getPrototypeOf(value)
   // The last condition covers plain objects from another realm.
   return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null
@@ -57,10 +57,11 @@ const inspectArray = (members: ReadonlyArray<unknown>): Inspection => {
   return result
 }
 
-const inspectObject = (fields: object): Inspection => {
+const inspectObject = (fields: Readonly<Record<string, unknown>>): Inspection => {
   let result: Inspection = "plain"
-  for (const [name, field] of Object.entries(fields)) {
-    const found = inspect(field)
+  // Unlike `Object.entries`, this loop allocates nothing. It also visits inherited fields, which JSON omits.
+  for (const name in fields) {
+    const found = Object.prototype.hasOwnProperty.call(fields, name) ? inspect(fields[name]) : "plain"
     if (found === "plain") continue
     if (found !== "negative zero") return within(name, found)
     result = found
