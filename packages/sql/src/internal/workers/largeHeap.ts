@@ -5,9 +5,9 @@
  * the trial and the apply. The process with the larger heap exits after that batch. If it kept running, later trials
  * would admit ever larger writes.
  */
-import { totalmem } from "node:os"
 import { getHeapStatistics } from "node:v8"
 import { defaultLimit } from "../sqlite/database/replyBudget.ts"
+import { memoryLimit } from "../sqlite/files/memoryLimit.ts"
 
 export interface LargeHeap {
   /** The ID of the `apply` call, after which the process exits. If undefined, the process keeps running. */
@@ -16,9 +16,6 @@ export interface LargeHeap {
   /** The reply budget. It stays at the node's normal limit, because the replies must fit in the node's heap. */
   readonly maxReplyBytes: number
 }
-
-/** The memory of the machine or container, in bytes. `constrainedMemory` returns 0 if the limit is unknown. */
-export const memoryLimit = (): number => Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY)
 
 /** The large heap is `maxGrowth` times the node's heap limit, but at most `maxMemoryShare` of the available memory. */
 const [maxGrowth, maxMemoryShare] = [8, 0.5] as const

@@ -16,6 +16,7 @@ import { ownTable } from "../determinism/authorizer.ts"
 import { closing } from "./briefAccess.ts"
 import { type Found, inspectFile, urlOf } from "./inspectFile.ts"
 import { type Check, findCorruption, isCorruption } from "./integrity.ts"
+import { whileMapped } from "./memoryMap.ts"
 import { hashPages } from "./pageHash.ts"
 import { prepare, Scrubber } from "./scrub.ts"
 import { findTruncation, frameHeaderBytes, walHeaderBytes } from "./truncation.ts"
@@ -128,7 +129,8 @@ export class SnapshotReader {
     const truncation = findTruncation(database, this.#checkpointed)
     // Ignore an apparent truncation if a restore or `VACUUM` has put another file at this path.
     const isInPlace = fstatSync(descriptors.main).ino === statSync(this.#file, { throwIfNoEntry: false })?.ino
-    return (isInPlace ? truncation : undefined) ?? findCorruption(database)
+    // If the mapping kills this process, the snapshot fails, and the node runs `checkCurrent` without a mapping.
+    return (isInPlace ? truncation : undefined) ?? whileMapped(database, findCorruption)
   }
 
   /** Checks the current state on a new connection, because `open` fails on some corrupt files. */

@@ -10,6 +10,7 @@ import { storedVersion } from "../database/formatVersion.ts"
 import { closing } from "../files/briefAccess.ts"
 import { inexactIndexes } from "../files/inexactDefault.ts"
 import { type Check, findCorruption, findingsOf, isCorruption, uncheckedTable } from "../files/integrity.ts"
+import { whileMapped } from "../files/memoryMap.ts"
 import { findTruncation } from "../files/truncation.ts"
 import { findVersion1Dependencies } from "../legacy/format1/upgradeCheck.ts"
 import { howToCorrect, howToRepairIndex } from "./advice.ts"
@@ -203,7 +204,7 @@ export class TransferTasks {
         return [
           ...warnings,
           ...formatWarnings(database),
-          ...assertImportable(database),
+          ...whileMapped(database, assertImportable),
           ...findStaleIndexes(database),
           ...foreignKeyWarnings(database)
         ]
@@ -252,6 +253,6 @@ export class TransferTasks {
   }
 
   checkPlain(file: string, check: Check = "integrity_check"): TaskResult {
-    return attempt(() => using(file, (database) => assertIntact(database, check)))
+    return attempt(() => using(file, (database) => whileMapped(database, () => assertIntact(database, check))))
   }
 }
