@@ -52,7 +52,8 @@ const commitRange = Effect.fnUntraced(function*({ awaitTurn, raft }: Options, ra
   const row = "resultSets" in reply ? reply.resultSets[0]?.rows[1] : undefined
   if (row === undefined) return yield* skipped
   const cursor = Object.values<Value>(row)
-  // Leaves at least half of the time to writes, and lets slower members keep up. Smaller ranges leave more.
+  // Leaves at least half of the time to writes, unless a range outlasts `maxDelay`, and lets slower members keep up.
+  // Smaller ranges leave more.
   if (cursor.length > 0) {
     yield* Effect.sleep(Math.min(maxDelay, Duration.toMillis(took) * Math.max(1, rangeBytes / range.maxBytes)))
   }

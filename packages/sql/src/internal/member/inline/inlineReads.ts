@@ -33,11 +33,11 @@ const maxDrains = 2
 /** After a query fails or times out inline, it runs this many times in a reader. */
 const runsAfterGivingUp = 32
 
-/**
- * An admission check scans tables. Each page that it reads delays the next check by this many milliseconds. Scans
- * therefore take about 5 % of the time at most.
- */
-const pausePerPage = 0.1
+/** The next admission check waits this many times as long as the last one scanned, which limits scans to 5 %. */
+const pauseFactor = 19
+
+/** A failed check counts as a scan of its whole duration, and of at least this many milliseconds. */
+const minFailedMillis = 5000
 
 /** Common table expressions are excluded, because nested ones can take exponential time to compile. */
 const isCandidate = (sql: string): boolean =>
@@ -121,12 +121,13 @@ export class InlineReads {
 
   #judge(sql: string, tracked: Tracked): void {
     const { fork, judge, now } = this.#options
-    const measured = this.#measured
+    const [measured, start] = [this.#measured, now()]
     this.#nextVerdictAt = Number.POSITIVE_INFINITY
     fork(Effect.map(judge(sql, measured), (verdict) => {
       tracked.isAdmitted = verdict.isAdmitted
       for (const [tree, isSmall] of verdict.measured) measured.set(tree, isSmall)
-      this.#nextVerdictAt = now() + verdict.pages * pausePerPage
+      const millis = verdict.scanMillis ?? Math.max(minFailedMillis, now() - start)
+      this.#nextVerdictAt = now() + millis * pauseFactor
     }))
   }
 }

@@ -61,9 +61,10 @@ const treesOf = (database: DatabaseSync, bytecode: ReadonlyArray<Instruction>): 
 }
 
 /** Reads every page of a table or an index. */
-const measure = (database: DatabaseSync, tree: string): { readonly pages: number; readonly isSmall: boolean } => {
-  const row = database.prepare("SELECT pageno, mx_payload FROM dbstat WHERE name = ? AND aggregate = 1").get(tree)
-  return { pages: Number(row?.["pageno"] ?? 0), isSmall: Number(row?.["mx_payload"]) <= maxRowBytes }
+const measure = (database: DatabaseSync, tree: string): { readonly millis: number; readonly isSmall: boolean } => {
+  const start = process.hrtime.bigint()
+  const row = database.prepare("SELECT mx_payload FROM dbstat WHERE name = ? AND aggregate = 1").get(tree)
+  return { millis: Number(process.hrtime.bigint() - start) / 1e6, isSmall: Number(row?.["mx_payload"]) <= maxRowBytes }
 }
 
 /**
@@ -99,14 +100,14 @@ export interface Verdict {
   readonly isAdmitted: boolean
   /** For each table and index that was measured, whether its rows are small. */
   readonly measured: ReadonlyMap<string, boolean>
-  /** The number of pages that were read to reach this verdict. */
-  readonly pages: number
+  /** How long the scans for this verdict took, in milliseconds. Undefined if the reader failed. */
+  readonly scanMillis: number | undefined
 }
 
-const rejected: Verdict = { isAdmitted: false, measured: new Map(), pages: 0 }
+const rejected: Verdict = { isAdmitted: false, measured: new Map(), scanMillis: 0 }
 
-/** The verdict if the reader failed, for example because the scan timed out. It counts as a scan of 4 GiB. */
-export const failed: Verdict = { ...rejected, pages: 1_000_000 }
+/** The verdict if the reader failed, for example because the scan timed out. */
+export const failed: Verdict = { ...rejected, scanMillis: undefined }
 
 /** `sql` must be a `SELECT`. `known` has earlier measurements that still hold. */
 export const judge = (database: DatabaseSync, sql: string, known: Verdict["measured"]): Verdict => {
@@ -116,12 +117,12 @@ export const judge = (database: DatabaseSync, sql: string, known: Verdict["measu
   const trees = isBounded ? treesOf(database, bytecode) : undefined
   if (trees === undefined) return rejected
   const measured = new Map(known)
-  let pages = 0
+  let scanMillis = 0
   for (const tree of trees) {
     if (measured.has(tree)) continue
     const found = measure(database, tree)
     measured.set(tree, found.isSmall)
-    pages += found.pages
+    scanMillis += found.millis
   }
-  return { isAdmitted: trees.every((tree) => measured.get(tree)), measured, pages }
+  return { isAdmitted: trees.every((tree) => measured.get(tree)), measured, scanMillis }
 }

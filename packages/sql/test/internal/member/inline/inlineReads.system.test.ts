@@ -69,6 +69,12 @@ describe("admission", () => {
     "SELECT * FROM sqlite_schema"
   ])("rejects %s", (sql) => assert.isFalse(isAdmitted(sql)))
 
+  it("reports the duration of its scans, and none for a table that is already measured", () => {
+    const { measured, scanMillis = 0 } = judge(database, "SELECT * FROM t WHERE id = ?", new Map())
+    assert.isAbove(scanMillis, 0)
+    assert.strictEqual(judge(database, "SELECT tail FROM t WHERE id = ?", measured).scanMillis, 0)
+  })
+
   const unusedJoins = (count: number) =>
     Array.from({ length: count }, (_, at) => `LEFT JOIN t t${at} ON t${at}.id = t.owner`).join(" ")
 
