@@ -54,6 +54,7 @@ export const tidy = (sources: Sources): ReadonlyArray<Violation> => {
     ...unreferencedRules(sources),
     ...guideViolations(sources),
     ...longReadmes(sources),
+    ...platformIndexImports(sources),
     ...retiredWordsInMarkdown(sources)
   ]
 }
@@ -223,6 +224,19 @@ const longReadmes = (sources: Sources): ReadonlyArray<Violation> =>
       line: maxReadmeLines + 1,
       message: `the README has ${countLines(text)} lines (maximum ${maxReadmeLines})`
     }))
+
+/** An import of values from the platform's index, in a module, a Markdown page or a JSDoc example. */
+const platformIndex = /^[ *]*(?:import|export) (?!type )[\w\s{},*]*"@effect\/platform-node"/gm
+
+/** The index loads the whole platform, which costs each process memory and start-up time. */
+const platformIndexImports = (sources: Sources): ReadonlyArray<Violation> =>
+  [...sources].flatMap(([file, text]) =>
+    [...text.matchAll(platformIndex)].map(({ index }) => ({
+      file,
+      line: text.slice(0, index).split("\n").length,
+      message: "imports all of @effect/platform-node: import a module, such as @effect/platform-node/NodeRuntime"
+    }))
+  )
 
 const retiredWordsInMarkdown = (sources: Sources): ReadonlyArray<Violation> =>
   [...sources]

@@ -34,6 +34,21 @@ describe("tidy", () => {
     )
   })
 
+  it("rejects the index of the Node platform in modules, JSDoc examples and Markdown", () => {
+    const from = `from "@effect/platform-node"`
+    const found = violations({
+      "examples/kv/src/a.ts": `import {\n  NodeRuntime\n} ${from}`,
+      "examples/kv/src/b.ts": `/**\n * import { NodeRuntime } ${from}\n */`,
+      "examples/kv/src/c.ts":
+        `import type { NodePath } ${from}\nimport * as A from "@effect/platform-node/NodeRuntime"`,
+      "README.md": `npm install @effect/platform-node\n\nimport * as Platform ${from}`
+    })
+    assert.deepStrictEqual(
+      found.map((each) => each.split(": imports all of")[0]),
+      ["examples/kv/src/a.ts:1", "examples/kv/src/b.ts:2", "README.md:3"]
+    )
+  })
+
   it("rejects retired words in comments and Markdown, except in code and link targets", () => {
     assert.deepStrictEqual(
       violations({
