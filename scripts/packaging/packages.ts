@@ -60,6 +60,12 @@ const appendCommit = (source: string, target: string): void => {
   writeFileSync(file, readFileSync(file, "utf8").replace(manifestOf(source).version, buildVersion(source)))
 }
 
+/** Writes the published form of the manifest in `source` to `target`. */
+export const copyManifest = (source: string, target: string): void => {
+  mkdirSync(target, { recursive: true })
+  writeFileSync(join(target, "package.json"), `${JSON.stringify(published(manifestOf(source)), undefined, 2)}\n`)
+}
+
 /** Copies a built package to `target`, omitting build output whose source was deleted. */
 export const copyPackage = (source: string, target: string): void => {
   rmSync(target, { recursive: true, force: true })
@@ -73,5 +79,5 @@ export const copyPackage = (source: string, target: string): void => {
   const license = join(source, "../../LICENSE")
   if (existsSync(license)) cpSync(license, join(target, "LICENSE"))
   appendCommit(source, target)
-  writeFileSync(join(target, "package.json"), `${JSON.stringify(published(manifestOf(source)), undefined, 2)}\n`)
+  copyManifest(source, target)
 }

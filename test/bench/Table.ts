@@ -41,6 +41,8 @@ export interface Table {
   /** Describes the methodology and the conditions. */
   readonly conditions: (options: Options) => string
   readonly rounds: { readonly full: number; readonly quick: number }
+  /** Whether `Options.nodes` imports the published bundles. Sources would inflate memory and start-up time. */
+  readonly isBundled?: true
   /** The table's own flags, with their defaults. */
   readonly flags?: Readonly<Record<string, string>>
   readonly contestants: ReadonlyArray<Subject>

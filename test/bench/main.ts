@@ -51,7 +51,7 @@ interface Invocation {
   readonly isTrial: boolean
 }
 
-const read = (args: ReadonlyArray<string>): Invocation | undefined => {
+const read = async (args: ReadonlyArray<string>): Promise<Invocation | undefined> => {
   const table = tables.find(({ name }) => name === args[0])
   if (table === undefined) return undefined
   const own = Object.entries(table.flags ?? {})
@@ -68,9 +68,10 @@ const read = (args: ReadonlyArray<string>): Invocation | undefined => {
   })
   const flags = Object.fromEntries(own.map(([flag, value]) => [flag, String(Reflect.get(values, flag) ?? value)]))
   const only = values.only?.split(",")
+  const nodes = table.isBundled ? await Checkout.bundledNodesOn(root) : join(import.meta.dirname, "nodes")
   return {
     table,
-    options: { isQuick: values.quick, isProfiled: values.profile, nodes: join(import.meta.dirname, "nodes"), flags },
+    options: { isQuick: values.quick, isProfiled: values.profile, nodes, flags },
     rounds: Number(values.rounds ?? (values.quick ? table.rounds.quick : table.rounds.full)),
     isWanted: ({ name }) => only?.some((each) => name.includes(each === "ours" ? ours : each)) ?? true,
     beside: values.beside,
@@ -85,11 +86,13 @@ const variantOf = ({ options, table }: Invocation): ReadonlyArray<string> =>
 const other = "other checkout"
 
 /** The table's subjects, plus effect-raft from another checkout if requested. */
-const subjectsOf = ({ beside, isWanted, table: { contestants } }: Invocation): ReadonlyArray<Subject> => {
+const subjectsOf = async ({ beside, isWanted, table }: Invocation): Promise<ReadonlyArray<Subject>> => {
+  const { contestants, isBundled } = table
   const own = contestants.find(({ name }) => name === ours)
   if (beside === undefined) return contestants.filter(isWanted)
   if (own === undefined || !("enter" in own || own.runsBeside)) throw new Error("this table does not support --beside")
-  const [nodes, named] = [Checkout.nodesOn(beside), { name: other, settings: beside }]
+  const nodes = isBundled ? await Checkout.bundledNodesOn(beside) : Checkout.nodesOn(beside)
+  const named = { name: other, settings: beside }
   const added: Subject = "enter" in own
     ? { ...named, enter: (options, body) => own.enter({ ...options, nodes }, body) }
     : { ...named, measure: (options) => own.measure({ ...options, nodes }) }
@@ -116,7 +119,7 @@ const inBursts = (
 const runRounds = async (invocation: Invocation) => {
   const absent: Array<{ readonly name: string; readonly why: string }> = []
   const present: Array<Subject> = []
-  for (const contestant of subjectsOf(invocation)) {
+  for (const contestant of await subjectsOf(invocation)) {
     const why = await contestant.prepare?.()
     if (why === undefined) present.push(contestant)
     else absent.push({ name: contestant.name, why })
@@ -139,7 +142,7 @@ if (process.argv[2] === "record") {
   Report.record(folder, join(root, "docs"), published)
   process.exit()
 }
-const invocation = read(process.argv.slice(2))
+const invocation = await read(process.argv.slice(2))
 if (invocation === undefined) {
   console.log(usage())
   process.exit(process.argv.length > 2 ? 2 : 0)
@@ -154,7 +157,7 @@ const results: Results.Results = {
   day: new Date().toISOString().slice(0, 10),
   commit: Results.commit(),
   machine: Results.machine(),
-  conditions: table.conditions(options),
+  conditions: `${table.conditions(options)}${table.isBundled ? " The programs load the bundled packages." : ""}`,
   rounds,
   contestants: present.map(({ name, settings }) => ({ name, settings })),
   absent,

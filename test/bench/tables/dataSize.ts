@@ -109,7 +109,8 @@ export const dataSize: Table = {
     `Three otherwise idle processes on loopback TCP, with about ${Number(megabytesOf(options).toPrecision(3))} MB in `
     + "one table and two indexes. The duration ends when the command returns or the member serves a query. CPU time and "
     + "bytes cover the CLI, the members and their workers, until the background work has ended too. They include "
-    + "loading the TypeScript sources in each new process, and the bytes include pipes and sockets.",
+    + "loading the modules in each new process, and the bytes include pipes and sockets.",
+  isBundled: true,
   rounds: { full: 3, quick: 1 },
   flags: { megabytes: "300" },
   contestants: [{ name: ours, settings: "`Sql.service` on `RaftNode`, all defaults", measure, runsBeside: true }]

@@ -61,7 +61,7 @@ const measureRestart = async (cluster: Cluster.Cluster): Promise<Measured> => {
   const { loading, starting }: Record<"loading" | "starting", number> = JSON.parse(line?.text ?? "")
   const what = "restart of a member"
   return [
-    { what, unit: "ms to load the sources", value: loading },
+    { what, unit: "ms to load the modules", value: loading },
     { what, unit: "ms from then until ready", value: starting },
     { what, unit: "CPU ms", value: CpuTime.millis([cluster.processOf("1")]) }
   ]
@@ -87,8 +87,8 @@ export const everyday: Table = {
     + `queries, one is an insert and one a transfer. Each result of a round comes from ${plan(options).bursts} × `
     + `${plan(options).length} ms, after ${warmUpCalls(options).toLocaleString("en-US")} unmeasured requests of each `
     + "workload. CPU time is per request, summed over all members and their workers, and includes their periodic work. "
-    + `The cluster is then observed idle for ${idleSeconds(options)} s. The members run the TypeScript sources, which `
-    + "take more time and memory to load than the installed packages. Each member is checked to have every order.",
+    + `The cluster is then observed idle for ${idleSeconds(options)} s. Each member is checked to have every order.`,
+  isBundled: true,
   rounds: { full: 3, quick: 1 },
   plan,
   contestants: [{ name: ours, settings: "`RaftNode` with SQL, a typed service and a migrator, all defaults", enter }]

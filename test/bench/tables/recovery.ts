@@ -6,7 +6,6 @@ import * as Program from "../Program.ts"
 import { ours } from "../Statistics.ts"
 import type { Measured, Options, Subject, Table } from "../Table.ts"
 
-const program = join(import.meta.dirname, "../nodes/recovery.ts")
 const timeout = 600_000
 
 const sizeOf = ({ flags, isQuick }: Options): number => isQuick ? 64 : Number(flags["size"])
@@ -14,7 +13,7 @@ const sizeOf = ({ flags, isQuick }: Options): number => isQuick ? 64 : Number(fl
 let written: Promise<string> | undefined
 
 /** All rounds share one log, because none modifies it. */
-const log = (size: number): Promise<string> => {
+const log = (program: string, size: number): Promise<string> => {
   written ??= (async () => {
     const directory = mkdtempSync(join(tmpdir(), "effect-raft-bench-"))
     process.once("exit", () => rmSync(directory, { recursive: true, force: true }))
@@ -25,7 +24,8 @@ const log = (size: number): Promise<string> => {
 }
 
 const measure = (task: string) => async (options: Options): Promise<Measured> => {
-  const directory = await log(sizeOf(options))
+  const program = join(options.nodes, "recovery.ts")
+  const directory = await log(program, sizeOf(options))
   const line = await Program.line(Program.node(program, [task, directory]), timeout)
   const { mebibytes, milliseconds }: { readonly mebibytes: number; readonly milliseconds: number } = JSON.parse(line)
   return [
@@ -46,6 +46,7 @@ export const recovery: Table = {
   title: "Opening a long log",
   conditions: (options) =>
     `${sizeOf(options)} MiB of 256 B entries, 64 per write, in the page cache. Each run is a separate process.`,
+  isBundled: true,
   rounds: { full: 3, quick: 2 },
   flags: { size: "1024" },
   contestants: [{ name: ours, settings: "`FileStorage` with its defaults", measure: measure("open") }, plain]

@@ -7,7 +7,7 @@ import { node } from "../Program.ts"
 import { ours } from "../Statistics.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
-const program = join(import.meta.dirname, "../nodes/snapshot.ts")
+const programOf = ({ nodes }: Options): string => join(nodes, "snapshot.ts")
 const stringsOf = ({ flags }: Options): number => Number(flags["texts"])
 
 /** Two minutes, plus half a millisecond per string. */
@@ -26,7 +26,7 @@ const failOnLeaderChange = (cluster: Cluster.Cluster, leader: string | undefined
 
 const measure = (options: Options): Promise<Measured> =>
   Cluster.use(
-    (nodeArgs) => node(program, [...nodeArgs, String(stringsOf(options)), String(lengthOf(options))]),
+    (nodeArgs) => node(programOf(options), [...nodeArgs, String(stringsOf(options)), String(lengthOf(options))]),
     async (cluster) => {
       const timeout = timeoutOf(options)
       const leading = cluster.nextLines(1, timeout, ({ text }) => text.includes("leads"))
@@ -73,6 +73,7 @@ export const snapshot: Table = {
   conditions: (options) =>
     `A state of ${stringsOf(options).toLocaleString("en-US")} strings of 100 characters. 16 clients write in the `
     + `leader's process for ${lengthOf(options)} ms. One node is down meanwhile, and is then restarted.`,
+  isBundled: true,
   rounds: { full: 3, quick: 1 },
   flags: { texts: "50000" },
   contestants: [{
