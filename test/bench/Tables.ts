@@ -18,6 +18,7 @@ import { restart } from "./tables/restart.ts"
 import { snapshot } from "./tables/snapshot.ts"
 import { sql, sqlReads } from "./tables/sql.ts"
 import { stores } from "./tables/stores.ts"
+import { typedSize } from "./tables/typedSize.ts"
 import { zones } from "./tables/zones.ts"
 
 /** The tables of `docs/performance.md`. */
@@ -31,6 +32,7 @@ const forUsers = [
   sqlReads,
   everyday,
   dataSize,
+  typedSize,
   jobs,
   stores,
   snapshot,

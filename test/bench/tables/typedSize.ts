@@ -1,0 +1,135 @@
+/** The operations whose cost can grow with the number of records in a typed state. */
+import { Effect } from "effect"
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { freePorts } from "../../fixtures/freePorts.ts"
+import type { Cost } from "../nodes/typedSize.ts"
+import * as Program from "../Program.ts"
+import * as Readiness from "../Readiness.ts"
+import { ours } from "../Statistics.ts"
+import type { Measured, Options, Subject, Table } from "../Table.ts"
+
+/** The time limit of each step, in milliseconds. */
+const timeout = 600_000
+
+const sizesOf = ({ flags: { records = "" }, isQuick }: Options): ReadonlyArray<number> => {
+  const sizes = records.split(",").map(Number)
+  if (!sizes.every((size) => Number.isInteger(size) && size > 0)) {
+    throw new Error(`--records must list positive integers, but is ${records}`)
+  }
+  return isQuick ? [Math.ceil(Math.min(...sizes) / 10)] : sizes
+}
+
+const atEachSize =
+  (measure: (records: number, options: Options) => Promise<Measured>) =>
+  async (options: Options): Promise<Measured> => {
+    const all: Array<Measured[number]> = []
+    for (const records of sizesOf(options)) {
+      for (const figure of await measure(records, options)) {
+        all.push({ ...figure, what: `${records.toLocaleString("en-US")} records: ${figure.what}` })
+      }
+    }
+    return all
+  }
+
+type Run = (operation: string, times?: number) => Promise<Cost>
+
+/** Runs a node during `body`, which receives the cost of the start. Fails unless the node starts with `records`. */
+const withNode = <A>(
+  command: Program.Command,
+  records: number,
+  { isProfiled }: Options,
+  body: (start: Cost, run: Run) => Promise<A>
+) =>
+  Program.use(command, timeout, ({ first, request }) => {
+    const start: Cost = JSON.parse(first)
+    if (start.records !== records) throw new Error(`the node started with ${start.records} of ${records} records`)
+    return body(start, async (operation, times = 1) => {
+      const cost: Cost = JSON.parse(await request(`${operation} ${times}${isProfiled ? " profile" : ""}`))
+      if (isProfiled && cost.hottest !== undefined) console.error([operation, ...cost.hottest].join("\n"))
+      return cost
+    })
+  })
+
+const measureNodes = async (
+  commandOf: (id: string) => Program.Command,
+  sparePort: number,
+  records: number,
+  options: Options
+): Promise<Measured> => {
+  const figures: Array<Measured[number]> = []
+  let peak = 0
+  const add = (what: string, unit: string, value: number) => figures.push({ what, unit, value })
+  const record = (what: string, { cpuSeconds, peakMiB, seconds, stall }: Cost) => {
+    add(what, "s", seconds)
+    add(what, "CPU s", cpuSeconds)
+    add(what, "longest stall in ms", stall)
+    peak = Math.max(peak, peakMiB)
+  }
+  await withNode(commandOf("1"), 0, options, async (_, run) => {
+    const commands = options.isQuick ? 2000 : 20_000
+    await run("fill")
+    await run("credit", commands / 2)
+    const { cpuSeconds, stall } = await run("credit", commands)
+    add("command", "CPU ms", 1000 * cpuSeconds / commands)
+    add("command", "longest stall in ms", stall)
+    record("clean stop", await run("stop"))
+  })
+  await withNode(commandOf("1"), records, options, async (start, run) => {
+    record("restart from the log", start)
+    add("heap after a collection", "MiB", (await run("settle")).heapMiB)
+    record("snapshot", await run("snapshot"))
+    await run("stop")
+  })
+  await withNode(commandOf("1"), records, options, async (start, run) => {
+    record("restart from a snapshot", start)
+    const added = Readiness.untilListening(sparePort).then(() => run("add"))
+    const joined = withNode(commandOf("2"), records, options, (cost) => added.then(() => record("new member", cost)))
+    await Promise.all([added, joined])
+  })
+  add("peak RSS", "MiB", peak)
+  return figures
+}
+
+const subjectOf = (name: string, container: string): Subject => ({
+  name,
+  settings: `a \`${container}\` in a typed service on \`RaftNode\`, all defaults`,
+  runsBeside: true,
+  measure: atEachSize(async (records, options) => {
+    const ports = await Effect.runPromise(freePorts(2))
+    const [script, folder] = [join(options.nodes, "typedSize.ts"), mkdtempSync(join(tmpdir(), "effect-raft-bench-"))]
+    const commandOf = (id: string) =>
+      Program.node(script, [id, join(folder, id), ports.join(), container, String(records)], ["--expose-gc"])
+    try {
+      return await measureNodes(commandOf, ports[1] ?? 0, records, options)
+    } finally {
+      rmSync(folder, { recursive: true, force: true })
+    }
+  })
+})
+
+const floor: Subject = {
+  name: "JSON",
+  settings: "the floor: one `JSON.stringify` of an array of the records, or `JSON.parse` and `HashMap.fromIterable`",
+  measure: atEachSize(async (records, { nodes }) => {
+    const command = Program.node(join(nodes, "typedSizeFloor.ts"), [String(records)], ["--expose-gc"])
+    const { read, write }: Record<"read" | "write", number> = JSON.parse(await Program.line(command, timeout))
+    return Object.entries({ "clean stop": write, snapshot: write, "restart from a snapshot": read, "new member": read })
+      .map(([what, value]) => ({ what, unit: "CPU s", value }))
+  })
+}
+
+export const typedSize: Table = {
+  name: "typed-size",
+  title: "Operations on a large typed state",
+  conditions: () =>
+    "A sole node holds records of four fields and about 100 bytes of JSON. Each command changes a random record, with 64 "
+    + "callers in the node's process. The clean stop follows the last command at once, and saves a checkpoint. A restart "
+    + "and a new member are measured in their own process, from its start to its first query. A stall is the main "
+    + "thread's CPU time between two timers that are 10 ms apart, and includes garbage collection.",
+  rounds: { full: 3, quick: 1 },
+  isBundled: true,
+  flags: { records: "100000,1000000" },
+  contestants: [subjectOf(ours, "HashMap"), subjectOf("with SortedMap", "SortedMap"), floor]
+}
