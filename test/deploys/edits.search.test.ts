@@ -47,3 +47,15 @@ it.effect.each(isComplete ? drawn : sample)(
   "with faults: %j",
   ({ name, ...options }) => rollOut(alone[name]!, { ...options, hasFaults: true })
 )
+
+/** Every other seed makes the edit that a cluster must stop. */
+const slow = Seeds.several(8, 80).map((seed) => {
+  const names = Object.keys(edits)
+  const name = seed % 2 === 0 ? "change a handler without a `version`" : names[seed % names.length]!
+  return { seed, name, hashMillis: [3000, 20_000, 120_000][seed % 3]! }
+})
+
+it.effect.each(slow)(
+  "with faults and slow hashes: %j",
+  ({ name, ...options }) => rollOut(edits[name]!, { ...options, nodes: 3, hasFaults: true })
+)

@@ -5,6 +5,7 @@ import { assert } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber, Layer, Logger, Random } from "effect"
 import { Raft } from "effect-raft"
 import { SqlClient } from "effect/sql"
+import { HashDelay } from "../../packages/raft/src/internal/checks/divergence/hashState.ts"
 import { idOf, listOf, nodeOf, type Release, serviceOf } from "./Billing.ts"
 import type { Edit } from "./edits.ts"
 
@@ -18,6 +19,8 @@ export interface Options {
   readonly grows?: boolean
   /** Whether the cluster is idle for some minutes before the deploy, and during it. */
   readonly isIdle?: boolean
+  /** The longest time that a hash takes. Each hash draws its time, from a tenth of that upwards. */
+  readonly hashMillis?: number
 }
 
 /** How a node ends. Except under load, the balancer drains it first. */
@@ -82,14 +85,22 @@ class Deployment {
       ...options,
       bootstrap: members.some(({ id }) => id === options.id) ? { ...options.bootstrap, members } : undefined,
       // Only this attribute lets a killed sole node tell a new initial state from a nondeterministic handler.
-      attributes: { ...options.attributes, version: release.initial ?? "1" }
+      // With slow hashes, each release is a new build, so that each start compares its state.
+      attributes: {
+        ...options.attributes,
+        version: this.options.hashMillis ? JSON.stringify(release) : release.initial ?? "1"
+      }
     })
-    return Layer.provide(
-      node ?? RaftNode.layerMemory([]) as never,
+    const { hashMillis } = this.options
+    const delay = hashMillis
+      ? Effect.flatMap(Random.nextIntBetween(hashMillis / 10, hashMillis), Effect.sleep)
+      : Effect.void
+    return Layer.provide(node ?? RaftNode.layerMemory([]) as never, [
+      Layer.succeed(HashDelay, delay),
       Logger.layer([Logger.make(({ logLevel, message }) => {
         if (logLevel !== "Info") this.logs.push(`${options.id}: ${message}`)
       })])
-    )
+    ])
   }
 
   /** Returns the charges, or undefined on a failure. */
@@ -105,7 +116,7 @@ class Deployment {
   })
 
   readonly request = Effect.gen({ self: this }, function*() {
-    yield* Effect.sleep(yield* Random.nextIntBetween(50, 600))
+    yield* Effect.sleep(yield* Random.nextIntBetween(50, 600 + (this.options.hashMillis ?? 0) / 4))
     const [id] = yield* Random.shuffle(this.serving)
     if (id === undefined || this.isIdle) return
     const release = this.releases[id]!
@@ -160,7 +171,8 @@ class Deployment {
     this.releases[id] = release
     const from = this.logs.length
     const ready = Effect.andThen(Effect.delay(this.cluster.start(id), 500), node.run(Raft.ready))
-    const exit = yield* Effect.exit(Effect.timeout(ready, "10 seconds"))
+    // A peer may have to finish another hash first, and each edited handler may need its own comparison.
+    const exit = yield* Effect.exit(Effect.timeout(ready, 10_000 + 5 * (this.options.hashMillis ?? 0)))
     if (Exit.isSuccess(exit)) return void this.serving.add(id)
     return [...this.logs.slice(from), Cause.squash(exit.cause)].join("\n")
   })

@@ -62,18 +62,18 @@ it.effect.each(["n2", "--all"])(
       const { effectRaft } = yield* deploy(different, 1400)
       const { code, err, out } = yield* effectRaft("wait", condition, "--timeout", "4s")
       assert.deepStrictEqual([code, out], [1, ""])
-      assert.include(err, "n2 is still checking its state")
+      assert.match(err, /n2 is still checking its state.*test\/Sum.Add has changed.* with n1/)
       assert.match(err, /Timed out after 4s: n2 is blocked: .*test\/Sum.Add/)
     }))
 )
 
-it.effect.each([1400, 60_000])(
+it.effect.each([1400, 8000])(
   "wait returns once the member is ready after a harmless edit, if hashes take %i ms",
   (delay) =>
     RunningCluster.seeded(Effect.gen(function*() {
       const { effectRaft, get } = yield* deploy(equivalent, delay)
       const ready = yield* Effect.forkChild(Effect.provideService(Raft.ready, Raft.Raft, get("n2").raft))
-      assert.strictEqual((yield* effectRaft("wait", "n2", "--timeout", "4s")).code, 0)
+      assert.strictEqual((yield* effectRaft("wait", "n2", "--timeout", "12s")).code, 0)
       assert.isDefined(ready.pollUnsafe())
     }))
 )

@@ -162,6 +162,11 @@ export class StateGuard implements Facts {
     },
     isBlocked: () => this.status().isBlocked,
     awaitAgreement: (index) => this.check.awaitAgreement(index, this.replay?.machine),
+    requestComparison: () => this.check.requestComparison(),
+    hashing: () => this.check.progress.members,
+    canCompareWith: (id) => this.options.others.notes.isReadBy?.(id) !== false,
+    // Every version ignores an empty message.
+    isConnected: (id) => this.options.others.notes.send(id, new Uint8Array()),
     onReplaced: (position) => {
       this.options.machine.discardReplies()
       this.options.machine.restored(position)

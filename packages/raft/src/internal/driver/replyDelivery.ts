@@ -17,11 +17,16 @@ export interface Options {
   readonly wake: () => void
 }
 
+/** Replies are held for at most this many entries. The callers of earlier ones get `Unknown`. */
+const maxHeldEntries = 100_000
+
 export class ReplyDelivery {
   private readonly options: Options
   /** Whether the last report was about the start of a quarantine. */
   private wasQuarantined = false
   private isHolding = false
+  /** The applied index when the oldest held reply was held. */
+  private heldFrom: Index = 0
 
   constructor(options: Options) {
     this.options = options
@@ -29,10 +34,12 @@ export class ReplyDelivery {
 
   /** Must be called after each batch. */
   deliver(): void {
-    const { machine, status } = this.options
+    const { lastApplied, machine, status } = this.options
+    if (!this.isHolding) this.heldFrom = lastApplied()
     this.isHolding = this.mustHold
-    if (this.isHolding) machine.holdReplies()
-    else if (status().replies === "Discard") machine.discardReplies()
+    if (this.isHolding && lastApplied() - this.heldFrom <= maxHeldEntries) return machine.holdReplies()
+    this.heldFrom = lastApplied()
+    if (this.isHolding || status().replies === "Discard") machine.discardReplies()
     else machine.notify()
   }
 

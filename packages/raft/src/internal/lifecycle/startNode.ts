@@ -289,7 +289,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk, ...yield* monitorsOf(context, applier)]
   const stopped = yield* Supervisor.supervise(options.id, tasks, onStop)
   // These finalizers run in reverse order, before the fibers above are interrupted.
-  yield* Effect.addFinalizer(() => shutDownGracefully({ ...parts, clock, current, shutdownTimeout }))
+  yield* Effect.addFinalizer(() => shutDownGracefully({ ...parts, clock, current, shutdownTimeout, stopped }))
   yield* Effect.addFinalizer(() => parts.events.end())
 
   return {

@@ -4,6 +4,7 @@ import type * as Stream from "effect/Stream"
 import type { Index } from "../../engine/data/LogPosition.ts"
 import type { KeptState, StateMachine } from "../../StateMachine.ts"
 import * as Attachment from "../primitives/attachment.ts"
+import type { WorkMeter } from "../primitives/timeBudget.ts"
 import type { ReplayTrace } from "./replayTrace.ts"
 
 export interface TypedMachine extends Pick<StateMachine["Service"], "agree" | "restore" | "snapshot"> {
@@ -16,7 +17,7 @@ export interface TypedMachine extends Pick<StateMachine["Service"], "agree" | "r
   /** When a command's rollout ends, the listener receives the last index that needs the previous handler. */
   readonly onRolledOut: (listener: (index: Index) => void) => void
   /** Like `snapshot`, but captures the state synchronously. */
-  readonly encode: () => Stream.Stream<Uint8Array>
+  readonly encode: (meter?: WorkMeter) => Stream.Stream<Uint8Array>
   /** Restores a state that was encoded at the current log position. */
   readonly replace: <E>(state: Stream.Stream<Uint8Array, E>) => Effect.Effect<void, E>
 }

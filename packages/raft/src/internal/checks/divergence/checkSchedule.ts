@@ -4,7 +4,7 @@
  * Capturing a state is free, but hashing it takes as long as writing a snapshot. The leader therefore spaces the checks
  * so that hashing takes at most 1% of the time.
  */
-import type { Index } from "../../../engine/data/LogPosition.ts"
+import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import { TimeBudget } from "../../primitives/timeBudget.ts"
 
 /**
@@ -28,7 +28,8 @@ export class CheckSchedule {
   interval = minInterval
   /** Whether a member waits for the next check. */
   isUrgent = false
-  private readonly budget = new TimeBudget()
+  /** Members hash concurrently, so each has its own budget. */
+  private readonly budgets = new Map<NodeId, TimeBudget>()
 
   /** When a check at index `after` is due. `hasQuorum` reports whether a quorum has responded at an index. */
   dueAt(after: Index, hasQuorum: (index: Index) => boolean): number {
@@ -36,7 +37,7 @@ export class CheckSchedule {
     const isNew = after > lastRequest.after
     if (this.isUrgent) return lastRequest.at + (isNew && hasQuorum(lastRequest.after) ? 0 : urgentTimeout)
     return isNew
-      ? Math.max(this.budget.exhaustedUntil, lastRequest.at + this.interval)
+      ? Math.max(lastRequest.at + this.interval, ...[...this.budgets.values()].map((each) => each.exhaustedUntil))
       : lastRequest.at + responseTimeout
   }
 
@@ -46,11 +47,18 @@ export class CheckSchedule {
     this.interval = Math.min(maxInterval, 2 * this.interval)
   }
 
-  /** Charges a check to the time budget. Members hash concurrently, so only the slowest one is charged. */
-  charge(after: Index, took: number, now: number): void {
-    const before = after > this.slowest.after ? 0 : after === this.slowest.after ? this.slowest.took : took
-    if (took <= before) return
-    this.slowest = { after, took }
-    this.budget.charge(took - before, now)
+  /** Charges a hash to the budget of the member that has computed it. */
+  charge(member: NodeId, after: Index, took: number, now: number): void {
+    if (took === 0) return
+    const { budgets, slowest } = this
+    if (after > slowest.after || took > slowest.took) this.slowest = { after: Math.max(after, slowest.after), took }
+    const budget = budgets.get(member) ?? new TimeBudget()
+    budgets.set(member, budget)
+    budget.charge(took, now)
+  }
+
+  /** Forgets the budgets of removed members. */
+  retain(members: ReadonlyArray<NodeId>): void {
+    for (const id of this.budgets.keys()) if (!members.includes(id)) this.budgets.delete(id)
   }
 }

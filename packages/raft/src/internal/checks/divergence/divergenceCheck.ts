@@ -20,15 +20,24 @@ import type { Alarms } from "../../alarms/alarms.ts"
 import type { OperatorStore } from "../../alarms/operatorStore.ts"
 import type { ApplyTarget } from "../../machine/applyTarget.ts"
 import type { ComparedMachines } from "../../machine/partSet.ts"
-import { membersOf } from "../../machine/stateHolders.ts"
+import { membersOf, silenceTimeout } from "../../machine/stateHolders.ts"
+import { WorkMeter } from "../../primitives/timeBudget.ts"
 import type { ReplayCheck } from "../replay/replayCheck.ts"
 import { CheckSchedule, maxInterval, responseTimeout, urgentTimeout } from "./checkSchedule.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
 import { Disputes } from "./disputes.ts"
 import { advice, repairAdvice, tieAdvice } from "./divergenceAdvice.ts"
 import { type Message, messages } from "./hashMessages.ts"
-import { hashState, maxStepMillis, sleepFactor } from "./hashState.ts"
-import { type HashReport, type MachineDivergence, MachineHashes, sole, soleMachine } from "./machineHashes.ts"
+import { HashProgress } from "./hashProgress.ts"
+import { hashState, sleepFactor } from "./hashState.ts"
+import {
+  type Hashes,
+  type HashReport,
+  type MachineDivergence,
+  MachineHashes,
+  sole,
+  soleMachine
+} from "./machineHashes.ts"
 import { type Options as QuarantineOptions, Quarantine } from "./quarantine.ts"
 
 export interface Options extends MarkOptions, Omit<QuarantineOptions, "disputes" | "record"> {
@@ -70,7 +79,7 @@ const never = Number.POSITIVE_INFINITY
 interface Captured {
   readonly after: Index
   readonly states: ReturnType<ComparedMachines["keep"]>
-  readonly worked: number
+  readonly meter: WorkMeter
 }
 
 /** A caller of `awaitAgreement`. It waits until this node's hash matches a quorum's, at or after `index`. */
@@ -114,6 +123,7 @@ export class DivergenceCheck {
   private ownDivergence: MachineDivergence | undefined
   /** The last index at which this node was outvoted or tied; 0 if there is none. */
   private ownDivergedAt: Index = 0
+  readonly progress: HashProgress
   readonly disputes: Disputes
   readonly quarantine: Quarantine
   readonly marks: CopyMarks
@@ -135,6 +145,7 @@ export class DivergenceCheck {
     this.machines = options.machines ?? (options.keep && soleMachine(options.keep, options.repairs))
     const ids = this.machines?.ids ?? [sole]
     this.hashes = new MachineHashes(ids, () => [this.captureAt, this.captured?.after ?? 0, this.lastHashed])
+    this.progress = new HashProgress(options.clock)
     this.disputes = new Disputes(ids, options)
     this.quarantine = new Quarantine(this.machines, this.hashes, { ...options, disputes: this.disputes })
     // Start from the stored tie's index, so that a match of earlier states during replay cannot end the dispute.
@@ -216,6 +227,15 @@ export class DivergenceCheck {
     this.wakeup.openUnsafe()
   }
 
+  /** Requests an urgent check, unless one is in progress. */
+  requestComparison(): void {
+    const { captured, progress } = this
+    const isRunning = captured !== undefined || progress.own !== undefined || progress.members.length > 0
+    if (isRunning) return
+    this.requestUrgently()
+    this.wakeup.openUnsafe()
+  }
+
   /** Must be called between batches of commands, with the last applied index. */
   reached(lastApplied: Index): void {
     const { lastApplied: before, isIdle, options: { clock, lastAtStart, leaderLastIndex }, captureAt } = this
@@ -228,11 +248,11 @@ export class DivergenceCheck {
     if (captureAt === 0 || lastApplied < captureAt) return
     this.captureAt = 0
     this.isChecked ||= lastApplied >= lastAtStart
-    const startedAt = clock.now()
-    const states = lastApplied === captureAt ? this.machines?.keep() ?? [] : []
+    const meter = new WorkMeter(clock)
+    const states = lastApplied === captureAt ? meter.step(() => this.machines?.keep() ?? []) : []
     if (states.length === 0) return
     this.options.replay?.onCaptured(lastApplied)
-    this.captured = { after: lastApplied, states, worked: Math.min(maxStepMillis, clock.now() - startedAt) }
+    this.captured = { after: lastApplied, states, meter }
     this.wakeup.openUnsafe()
   }
 
@@ -265,6 +285,7 @@ export class DivergenceCheck {
   private dropHashes(): void {
     this.hashes.forget(this.options.id)
     this.generation++
+    this.progress.own = undefined
     this.captured = undefined
   }
 
@@ -353,6 +374,7 @@ export class DivergenceCheck {
     if (now < this.nextUrgentAt) return this.nextUrgentAt - now
     this.nextUrgentAt = now + urgentTimeout
     this.schedule.isUrgent = true
+    this.progress.onUrgent(this.lastApplied)
     this.send({ after: this.lastApplied, isUrgent: true })
     return urgentTimeout
   }
@@ -366,6 +388,10 @@ export class DivergenceCheck {
     const checked = Math.min(after, schedule.lastRequest.after)
     const isUnchanged = after === checked || isIdleSince?.(checked, after) === true
     if (isUnchanged && !schedule.isUrgent && this.isComplete(checked)) return never
+    // A slow member would skip a check that starts now, so the members would report at different indexes.
+    const isAnswered = schedule.isUrgent && this.hashes.hasQuorum(checked, membership())
+    if (this.progress.members.length > 0 && !isAnswered) return silenceTimeout
+    schedule.retain(this.members)
     const now = clock.now()
     const at = schedule.dueAt(after, (index) => this.hashes.hasQuorum(index, membership()))
     if (now < at) return at - now
@@ -402,28 +428,34 @@ export class DivergenceCheck {
     const hashes = this.hashes.get(after, this.options.id)
     if (hashes.length > 0) this.reportHash({ after, hashes })
     const hasAll = hashes.length > 0 && this.inUse.every((id) => hashes.some(([machine]) => machine === id))
-    if (!hasAll && after >= this.lastApplied && (this.stop === never || after < this.captureAt)) {
+    if (hasAll || after === this.progress.own) return
+    if (after >= this.lastApplied && (this.stop === never || after < this.captureAt)) {
       this.captureAt = after
       this.options.onHashRequested()
     }
   }
 
-  private hashStates({ after, states, worked }: Captured): Effect.Effect<void> {
-    const { generation, options: { clock } } = this
+  private readonly hashStates = Effect.fnUntraced({ self: this }, function*({ after, meter, states }: Captured) {
+    const { generation, progress } = this
     this.lastHashed = after
-    return Effect.map(Effect.forEach(states, ([machine, state]) => hashState(clock, machine, state)), (results) => {
-      const found = results.flatMap((each) => each ?? [])
-      if (generation !== this.generation || found.length === 0) return
-      const took = Math.ceil(found.reduce((sum, each) => sum + each.took, worked))
-      this.reportHash({ after, hashes: found.map(({ hash }) => hash), took })
-    })
+    const hashing = Effect.forEach(states, ([machine, state]) => hashState(machine, state, meter, progress.isAwaited))
+    const results = yield* progress.during(after, hashing, () => this.send({ hashing: after }))
+    if (generation !== this.generation) return
+    const hashes = results.filter((each) => each !== undefined)
+    if (hashes.length > 0) this.reportHash({ after, hashes, took: Math.ceil(meter.millis) })
+    this.reportToReplay(this.options.id, after, hashes, false)
+  })
+
+  private reportToReplay(from: NodeId, after: Index, hashes: Hashes, isUnverified: boolean): void {
+    const { replay } = this.options
+    replay?.peers.onReported(after, from, { hash: hashes.find(([id]) => id === replay.machine)?.[1], isUnverified })
   }
 
   private recordHash(id: NodeId, { after, hashes, took = 0 }: HashReport, copies: ReadonlyArray<string>): void {
     const { clock, id: own, membership } = this.options
     const now = clock.now()
     this.hashes.add(after, id, hashes, { own, membership: membership(), now }, copies)
-    this.schedule.charge(after, took, now)
+    this.schedule.charge(id, after, took, now)
   }
 
   /** Records and broadcasts this node's hashes. */
@@ -458,16 +490,24 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
+    if ("hashing" in read.value) {
+      this.progress.onNotice(from, read.value.hashing)
+      return this.hashes.onHashing(read.value.hashing, from, this.options.clock.now())
+    }
     const { after, copies = [], isCopy = false, isUrgent = false, outvoted = [], parts, state, took = 0 } = read.value
     const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     this.lastHeard = Math.max(this.lastHeard, after)
-    const isReport = state !== undefined || parts !== undefined
-    if (isReport) this.options.replay?.onReported(after, read.value.isUnverified === true)
-    if (isUrgent) this.schedule.isUrgent = this.options.leaderLastIndex() !== undefined
-    else if (!isReport) this.handleRequest(after)
-    else if (this.options.machines && parts) this.recordHash(from, { after, hashes: parts, took }, copies)
-    else this.recordHash(from, { after, hashes: original, took }, isCopy ? original.map(([machine]) => machine) : [])
-    if (isReport) this.recordHash(from, { after, hashes: this.quarantine.admit(from, outvoted) }, copies)
+    if (isUrgent) {
+      this.schedule.isUrgent = this.options.leaderLastIndex() !== undefined
+      this.progress.onUrgent(after)
+    } else if (state === undefined && parts === undefined) this.handleRequest(after)
+    else {
+      const hashes = (this.options.machines && parts) ?? original
+      this.progress.onReport(from, after)
+      this.recordHash(from, { after, hashes, took }, hashes === parts ? copies : isCopy ? hashes.map(([id]) => id) : [])
+      this.recordHash(from, { after, hashes: this.quarantine.admit(from, outvoted) }, copies)
+      this.reportToReplay(from, after, hashes, read.value.isUnverified === true)
+    }
     this.wakeup.openUnsafe()
   }
 

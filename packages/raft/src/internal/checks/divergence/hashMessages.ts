@@ -24,10 +24,14 @@ const Message = Schema.Struct({
   took: Schema.optionalKey(Schema.Natural),
   isCopy: Schema.optionalKey(Schema.Boolean),
   copies: Schema.optionalKey(Schema.Array(Schema.String)),
-  /** Whether the sender has run an edited handler that has not matched a hash yet; see `replayCheck.ts`. */
+  /** Whether the sender has run an edited handler that has not matched a hash yet; see `peerCheck.ts`. */
   isUnverified: Schema.optionalKey(Schema.Boolean),
   isUrgent: Schema.optionalKey(Schema.Boolean)
 })
-export type Message = typeof Message.Type
 
-export const messages = JsonChannel.make<Message>(Message)
+/** The sender is still working on its hashes at this index; see `hashProgress.ts`. Versions before 0.8.0 ignore it. */
+const Notice = Schema.Struct({ hashing: Schema.Natural })
+
+export type Message = typeof Message.Type | typeof Notice.Type
+
+export const messages = JsonChannel.make<Message>(Schema.Union([Message, Notice]))

@@ -65,6 +65,10 @@ export class MachineHashes {
     })
   }
 
+  onHashing(index: Index, id: NodeId, now: number): void {
+    for (const hashes of this.all) hashes.onHashing(index, id, now)
+  }
+
   forget(id: NodeId, at?: Index): void {
     for (const hashes of this.all) hashes.forget(id, at)
   }

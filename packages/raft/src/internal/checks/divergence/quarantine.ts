@@ -22,6 +22,7 @@ import type { OperatorStore } from "../../alarms/operatorStore.ts"
 import type { ComparedMachines } from "../../machine/partSet.ts"
 import { membersOf } from "../../machine/stateHolders.ts"
 import type { EngineClock } from "../../primitives/engineClock.ts"
+import { WorkMeter } from "../../primitives/timeBudget.ts"
 import type { Disputes } from "./disputes.ts"
 import { versionAdvice } from "./divergenceAdvice.ts"
 import { hashState } from "./hashState.ts"
@@ -119,10 +120,11 @@ export class Quarantine {
   /** Compares the state with the verdicts. `applied` is past `stop` if the node has restored a later snapshot. */
   readonly recheck = Effect.fnUntraced({ self: this }, function*(applied: Index) {
     const states = applied === this.stop ? this.machines?.keep() ?? [] : []
-    const results = yield* Effect.forEach(states, ([machine, state]) => hashState(this.options.clock, machine, state))
+    const meter = new WorkMeter(this.options.clock)
+    const hashes = yield* Effect.forEach(states, ([machine, state]) => hashState(machine, state, meter, () => true))
     const isRepaired = (verdict: Verdict) =>
       verdict.after === applied &&
-      results.some((result) => result?.hash[1] === verdict.hash && this.machinesOf(verdict).includes(result.hash[0]))
+      hashes.some((hash) => hash?.[1] === verdict.hash && this.machinesOf(verdict).includes(hash[0]))
     this.options.disputes.settleIfOnly(this.verdicts.filter(isRepaired).map(({ machine }) => machine))
     this.phase = "Quarantined"
     this.keep(this.verdicts.filter((verdict) => !isRepaired(verdict) && !this.isOverturned(verdict)))

@@ -9,7 +9,7 @@ import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import { isVoter, type Membership } from "../../../engine/data/membership/Membership.ts"
 import * as Quorum from "../../../engine/data/Quorum.ts"
 import { formOf } from "../../machine/replayTrace.ts"
-import { membersOf } from "../../machine/stateHolders.ts"
+import { membersOf, silenceTimeout } from "../../machine/stateHolders.ts"
 
 /** A mismatch between the members' states at one index. */
 export interface Divergence {
@@ -34,17 +34,14 @@ interface Comparison {
   readonly states: Map<NodeId, string>
   /** The members whose state was an unconfirmed copy. */
   readonly copies: Set<NodeId>
-  /** When the first hash arrived. */
-  readonly since: number
+  /** When the first hash arrived, or the latest notice of a member whose hash is missing. */
+  since: number
   /** Whether the hashes still need to be compared. */
   isPending: boolean
 }
 
 /** How many comparisons are retained. A lagging member reports its hash later than the others. */
 const maxComparisons = 8
-
-/** After this many milliseconds, hashes are compared even if some members have not reported. */
-const reportTimeout = 1000
 
 /**
  * Whether a group of members with equal states can outvote other states. The group must be a majority. Unconfirmed
@@ -100,6 +97,11 @@ export class StateHashes {
     if (majority?.includes(id) !== true) return
     const states = new Map([...comparison.states].filter(([member]) => member === own || majority.includes(member)))
     if (states.size < comparison.states.size) this.all.set(after, { ...comparison, states, since: now })
+  }
+
+  /** Extends the wait for a member that is hashing at `index`. It hashes at later indexes afterwards. */
+  onHashing(index: Index, id: NodeId, now: number): void {
+    for (const [after, comparison] of this.all) if (after >= index && !comparison.states.has(id)) comparison.since = now
   }
 
   get(after: Index, id: NodeId): string | undefined {
@@ -176,19 +178,19 @@ export class StateHashes {
     const waiting = [...this.all.values()].filter(({ isPending, states }) =>
       isPending && states.has(id) && new Set(states.values()).size > 1
     )
-    return Math.min(...waiting.map(({ since }) => since + reportTimeout))
+    return Math.min(...waiting.map(({ since }) => since + silenceTimeout))
   }
 
   /**
    * Compares the hash of `id` with the other members' hashes in each pending comparison. While no majority agrees,
-   * waits up to `reportTimeout` for the remaining members.
+   * waits for the remaining members, unless they are silent.
    */
   findDivergences(id: NodeId, membership: Membership, now: number): ReadonlyArray<Divergence> {
     return [...this.all].flatMap(([after, comparison]) => {
       const own = comparison.states.get(id)
       if (!comparison.isPending || own === undefined) return []
       const found = divergenceOf(after, comparison, own, membership)
-      const isFinal = this.isComplete(after, membership) || now - comparison.since >= reportTimeout
+      const isFinal = this.isComplete(after, membership) || now - comparison.since >= silenceTimeout
       if (isFinal) comparison.isPending = false
       return found !== undefined && (isFinal || found.majority !== undefined) ? [found] : []
     })

@@ -1,10 +1,10 @@
-/** When a sole member saves its checkpoint: soon after a change, within 1% of its time, and at shutdown. */
+/** When a sole member saves its checkpoint: soon after a change, within a budget of time and bytes, and at shutdown. */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Semaphore from "effect/Semaphore"
 import { Backoff } from "../../../shared/Backoff.ts"
 import type { EngineClock } from "../../primitives/engineClock.ts"
-import { TimeBudget } from "../../primitives/timeBudget.ts"
+import { TimeBudget, type WorkMeter } from "../../primitives/timeBudget.ts"
 
 /** The delay after a change, in milliseconds. One save thus covers a burst of commands. */
 const saveDelay = 50
@@ -14,15 +14,19 @@ const backoffLimits = { first: 1000, longest: 60_000 }
 
 export interface SaveResult {
   readonly hasFailed: boolean
-  /** The size of the state, if it was encoded. */
-  readonly bytes?: number
+  readonly bytes: number
+  /** The work of hashing and encoding the state. */
+  readonly meter: Pick<WorkMeter, "millis">
 }
 
 /**
- * The CPU time that a save of this size can need, in milliseconds. The rest of its duration is a wait for the disk or
- * for other work. If that counted too, one slow fsync would leave even a tiny state unsaved for a minute.
+ * The CPU time of a save's file operations, in milliseconds, which the meter cannot see. The wait for the disk does not
+ * count. Otherwise one slow fsync would leave even a tiny state unsaved for a minute.
  */
-const maxCostOf = (bytes = Number.POSITIVE_INFINITY): number => 5 + bytes / 50_000
+const fileMillis = 5
+
+/** The average rate at which checkpoints are written at most, which is about 2 GB a day. */
+const bytesPerSecond = 25_000
 
 export class CheckpointSchedule {
   private readonly clock: Pick<EngineClock, "now">
@@ -51,8 +55,12 @@ export class CheckpointSchedule {
       yield* Effect.sleep(Math.max(saveDelay, budget.exhaustedUntil - clock.now()))
       this.isUnsaved.closeUnsafe()
       const start = clock.now()
-      const { bytes, hasFailed } = yield* this.saveNow
-      budget.charge(Math.min(clock.now() - start, maxCostOf(bytes)), clock.now())
+      const { bytes, hasFailed, meter } = yield* this.saveNow
+      budget.charge(
+        Math.min(clock.now() - start, meter.millis + fileMillis),
+        clock.now(),
+        1000 * bytes / bytesPerSecond
+      )
       if (!hasFailed) backoff.succeeded()
       else yield* Effect.map(Effect.sleep(backoff.failed(clock.now())), () => this.request())
     }

@@ -11,10 +11,15 @@ import type { ReplayRecord } from "./replayRecord.ts"
 
 const checksumOf = (text: string): number => crc32(Text.encode(text))
 
+const within = (services: ReadonlyArray<string>, handlers: ReadonlyArray<string>): ReadonlyArray<string> =>
+  handlers.filter((name) => services.some((id) => name.startsWith(`${id}.`)))
+
 export class EditedHandlers {
   private readonly trace: ReplayTrace
   private readonly record: ReplayRecord
   private readonly checksums: Readonly<Record<string, number>>
+  /** The edited handlers that have reproduced this member's own earlier state. */
+  private readonly matched = new Set<string>()
   /** A checksum of all handlers. */
   readonly code: number
 
@@ -40,6 +45,11 @@ export class EditedHandlers {
     return Math.min(...this.trace.unverified.values())
   }
 
+  /** The entry by which all of them have run. */
+  get latest(): Index {
+    return Math.max(...this.trace.unverified.values())
+  }
+
   /** Whether an edited handler may have changed this service's state. Calls of `onDue` are not traced. */
   affects(id: string): boolean {
     return this.trace.edited.has(`${id}.onDue`) || this.hasRunIn(id)
@@ -47,28 +57,43 @@ export class EditedHandlers {
 
   /** Whether one of the unverified handlers belongs to this service. */
   hasRunIn(id: string): boolean {
-    return this.unverified.some((name) => name.startsWith(`${id}.`))
+    return within([id], this.unverified).length > 0
   }
 
-  /** Treats the handlers of these services as edited, because their replay differs although their source does not. */
-  suspect(services: ReadonlyArray<string>): void {
-    for (const name of Object.keys(this.checksums)) {
-      if (services.some((id) => name.startsWith(`${id}.`))) this.trace.edited.add(name)
+  /**
+   * Treats the handlers of these services as edited, because their replay differs although their source does not. With
+   * `ranAt`, they are also unverified from that entry on.
+   */
+  suspect(services: ReadonlyArray<string>, ranAt?: Index): void {
+    for (const name of within(services, Object.keys(this.checksums))) {
+      this.trace.edited.add(name)
+      if (ranAt !== undefined) this.trace.onCommand(name, ranAt)
     }
   }
 
-  /** Trusts the handlers that ran up to `index`, where the hashes of these services have matched. */
-  verify(index: Index, services: ReadonlyArray<string>): void {
-    const verified = [...this.trace.unverified]
-      .filter(([name, at]) => at <= index && services.some((id) => name.startsWith(`${id}.`)))
-    this.trust(verified.map(([name]) => name))
+  /**
+   * Must be called when these services have reproduced a stored state. An edit may change the results of only some
+   * inputs, so their handlers are unverified again if they apply a later entry of the past.
+   */
+  onMatched(services: ReadonlyArray<string>): void {
+    for (const name of within(services, this.unverified)) {
+      this.trace.unverified.delete(name)
+      this.matched.add(name)
+    }
   }
 
-  /** Like `verify`, but the handlers stay edited, so they are unverified again if they run afterwards. */
-  forgetRuns(services: ReadonlyArray<string>): void {
-    for (const name of this.unverified) {
-      if (services.some((id) => name.startsWith(`${id}.`))) this.trace.unverified.delete(name)
-    }
+  haveMatched(names: ReadonlyArray<string>): boolean {
+    return names.every((name) => this.matched.has(name))
+  }
+
+  /** Trusts the handlers that have matched, and have not run since. */
+  trustMatched(): void {
+    this.trust([...this.matched].filter((name) => !this.trace.unverified.has(name)))
+  }
+
+  /** Trusts the handlers that ran up to `index`, where the state has matched another member's. */
+  trustUpTo(index: Index): void {
+    this.trust([...this.trace.unverified].flatMap(([name, at]) => at <= index ? [name] : []))
   }
 
   trust(names: ReadonlyArray<string> = [...this.trace.edited]): void {

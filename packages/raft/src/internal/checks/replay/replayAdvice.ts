@@ -42,6 +42,14 @@ export const unchecked = (handlers: Names, since: Index): string =>
   `the code of ${handlers.join(", ")} has changed, and no earlier hash covers its commands from entry ${since} on. ` +
   "If the edit changes their results, correct the state with a command. `effect-raft alarms clear` clears an alarm"
 
+export const waiting = (handlers: Names, members: Names): string =>
+  `the code of ${handlers.join(", ")} has changed, so this node serves nothing until it has ` +
+  (members.length === 0 ? "caught up and compared its state" : `compared its state with ${members.join(" or ")}`)
+
+export const uncompared = (handlers: Names): string =>
+  `the code of ${handlers.join(", ")} has changed. It has applied only new commands, so their replies no longer wait ` +
+  "for a comparison"
+
 export const unsaved = (handlers: Names, since: Index): string =>
   `an edit of ${handlers.join(", ")} changes the results of earlier commands, and the node was killed before it had ` +
   `saved those from entry ${since} on`

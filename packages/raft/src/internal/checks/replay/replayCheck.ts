@@ -5,14 +5,12 @@
  * - A sole member also saves a checkpoint after each change, which overrules a differing replay. In a larger
  *   cluster, each member would switch to the new handlers at a different entry. There the checkpoint is only a
  *   reference, with which a replay is compared if a new state schema makes the hashes incomparable.
- * - If an edited handler first runs after the baseline, the node holds its replies until it has compared its state.
+ * - If an edited handler runs after the baseline, a member compares its state with its peers; see
+ *   `peerCheck.ts`.
  *
  * Only a differing hash or a missing migration stops a node. Where nothing can be compared, the node reports that.
  */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Latch from "effect/Latch"
-import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Log from "../../../engine/data/Log.ts"
 import type { Index, LogPosition } from "../../../engine/data/LogPosition.ts"
@@ -24,23 +22,21 @@ import { formOf, type ReplayTrace, type ServiceHashes } from "../../machine/repl
 import { isSoleMember } from "../../machine/stateHolders.ts"
 import type { TypedMachine } from "../../machine/typedMachine.ts"
 import type { EngineClock } from "../../primitives/engineClock.ts"
+import { WorkMeter } from "../../primitives/timeBudget.ts"
 import * as Checkpoint from "./checkpoint.ts"
 import { CheckpointSchedule, type SaveResult } from "./checkpointSchedule.ts"
 import { EditedHandlers } from "./editedHandlers.ts"
+import { type Control as PeerControl, PeerCheck } from "./peerCheck.ts"
 import * as Advice from "./replayAdvice.ts"
 import { type Baseline, type Options as RecordOptions, ReplayRecord } from "./replayRecord.ts"
 
 /** The replay check's access to the applier. */
-export interface Control {
+export interface Control extends PeerControl {
   /** The last applied index; undefined while the state is changing, or the node is blocked. */
   readonly settled: () => Index | undefined
-  readonly isBlocked: () => boolean
-  /** Waits until the typed services match a quorum, at or after `index`. */
-  readonly awaitAgreement: (index: Index) => Effect.Effect<boolean>
   /** Called when a checkpoint has replaced the state, so that the log no longer leads to it. */
   readonly onReplaced: (position: LogPosition) => void
   readonly block: (reason: string) => void
-  readonly wake: () => void
 }
 
 export interface Options extends RecordOptions {
@@ -61,9 +57,6 @@ interface Comparison {
   readonly checkpoint: Checkpoint.Checkpoint
   readonly services: ReadonlyArray<string>
 }
-
-/** The total wait for comparisons per start, in milliseconds. A tie takes one second if a member is down. */
-const maxHoldMillis = 2000
 
 /** How many captures wait for the other members' hashes. */
 const maxCaptures = 8
@@ -89,12 +82,9 @@ export class ReplayCheck {
   /** The services whose replay an edited handler has changed, before the checkpoint overruled it. */
   private rewritten: ReadonlyArray<string> = []
   private readonly saves: CheckpointSchedule
-  /** The last index that another member has reported with, and without, unverified handlers. */
-  private readonly reported = { edited: 0, unedited: 0 }
+  readonly peers: PeerCheck
   /** The last index at which this node's state differed from another member's for an unknown reason. */
   private contestedAt: Index = 0
-  private holdMillisLeft = maxHoldMillis
-  private readonly hasWork = Latch.makeUnsafe()
 
   constructor(options: Options) {
     this.options = options
@@ -103,6 +93,12 @@ export class ReplayCheck {
     this.lastAtStart = options.current.state.log.last
     this.record = new ReplayRecord(options)
     this.handlers = new EditedHandlers(this.trace, this.record, options.version)
+    this.peers = new PeerCheck({
+      ...options,
+      handlers: this.handlers,
+      accepts: (index) => this.accepts(index),
+      onDifferent: (index) => this.blockAsEdited(index)
+    })
     this.pending = this.record.value.baselines
     this.saves = new CheckpointSchedule(options.clock, this.saveIfChanged)
     if (this.isAlone && this.checkpoint !== undefined) this.trace.skipUpTo = this.stop
@@ -154,13 +150,13 @@ export class ReplayCheck {
   /** Must be called between batches. Returns the task that the applier must run before it continues. */
   next(applied: Index): Effect.Effect<void> | undefined {
     if (this.trace.activity > this.saved && !this.saves.isRequested && this.isAlone) this.saves.request()
-    if (this.isChecked) return undefined
     const [baseline] = this.pending
     if (baseline?.index === applied) return this.check(baseline)
     if (this.comparison?.index === applied) return this.compare(this.comparison)
+    this.peers.reached(applied)
     if (!this.isUnverified) return undefined
     if (this.isAlone) return baseline === undefined ? this.continueAlone() : undefined
-    if (applied >= Math.min(this.lastAtStart, this.options.current.state.commit)) this.hasWork.openUnsafe()
+    if (!this.options.applier().isBlocked()) this.peers.start()
     return undefined
   }
 
@@ -175,14 +171,15 @@ export class ReplayCheck {
     if (index > this.lastAtStart) this.resolveAlarm()
   }
 
-  private get hash(): Effect.Effect<ServiceHashes> {
-    return this.trace.hash(this.options.typed.keep())
+  private hash(meter = new WorkMeter(this.options.clock)): Effect.Effect<ServiceHashes> {
+    const state = this.options.typed.keep()
+    return this.trace.hash({ form: state.form, bytes: () => meter.steps(state.bytes) })
   }
 
   private readonly check = Effect.fnUntraced({ self: this }, function*(baseline: Baseline) {
     const [{ checkpoint, hashes, index }, { files, typed }, { skipped }] = [baseline, this.options, this.trace]
     if (this.record.isDropped(baseline) && skipped === undefined) return this.pass(baseline, false)
-    const replayed = yield* this.hash
+    const replayed = yield* this.hash()
     const services = Object.keys(hashes)
     const changed = services.filter((id) => replayed[id] !== hashes[id])
     // Hashes of different state schemas cannot be compared.
@@ -201,35 +198,38 @@ export class ReplayCheck {
       const message = Advice.differs(differing, index)
       if (this.accepts(index)) yield* Effect.logWarning(`${message}. RAFT_ACCEPT_REPLAY accepts that`)
       else if (baseline.isConfirmed || baseline.code !== this.handlers.code) {
-        return this.block(`${message}. ${remedy}. ${Advice.acceptWith(this.isAlone ? this.lastAtStart : index)}`)
+        const last = this.isAlone ? this.lastAtStart : this.pending.at(-1)?.index ?? index
+        return this.block(`${message}. ${remedy}. ${Advice.acceptWith(last)}`)
       } else yield* this.alarm(differing, `${message}. A handler is not deterministic, or uses code that was edited`)
     }
     const compared = services.filter((id) => !changed.includes(id) || differing.includes(id))
-    // An edit may change only some inputs, and a sole member has no peer to notice that in its remaining entries.
-    if (this.isAlone) this.handlers.forgetRuns(compared)
-    else this.handlers.verify(index, compared)
+    this.handlers.onMatched(compared)
+    // The cause may be an edited constant. The peers can show that, at this start and at the next.
+    const needsPeers = differing.length > 0 && !this.isAlone && !this.accepts(index)
+    if (needsPeers) this.handlers.suspect(differing, index)
+    else if (differing.length > 0 && !this.isAlone) this.handlers.trust()
     if (changed.length === 0) this.cover(this.trace.activity, baseline.isConfirmed)
     if (changed.length === 0 && checkpoint !== undefined) this.saved = this.trace.activity
     const reference = checkpoint === undefined ? this.record.value.reference : { index, checkpoint }
     if (reshaped.length > 0 && !this.isAlone && reference !== undefined && reference.index >= index) {
       this.comparison = { ...reference, services: reshaped }
     }
-    this.pass(baseline, differing.length === 0)
+    this.pass(baseline, differing.length === 0 || needsPeers)
   })
 
   /** Compares the replay with the reference. Loading migrates it, which makes the hashes comparable. */
   private readonly compare = Effect.fnUntraced({ self: this }, function*({ checkpoint, index, services }: Comparison) {
     const { files, typed } = this.options
     if (files !== undefined && !this.accepts(index)) {
-      const replayed = yield* this.hash
+      const replayed = yield* this.hash()
       const failure = yield* Checkpoint.load(files, checkpoint, typed)
       if (failure === undefined) {
-        const loaded = yield* this.hash
+        const loaded = yield* this.hash()
         const differing = Object.keys(loaded).filter((id) => loaded[id] !== replayed[id])
         if (differing.length > 0) {
           return this.block(`${Advice.differs(differing, index)}. ${Advice.memberRemedy}. ${Advice.acceptWith(index)}`)
         }
-        this.handlers.verify(index, Object.keys(loaded))
+        this.handlers.onMatched(Object.keys(loaded))
       } else if (yield* this.blockIfUnmigrated(services, index, failure)) return
     }
     this.comparison = undefined
@@ -252,7 +252,7 @@ export class ReplayCheck {
    * the checkpoint may get other results too.
    */
   private readonly adopt = Effect.fnUntraced({ self: this }, function*(baseline: Baseline, replayed: ServiceHashes) {
-    const loaded = yield* this.hash
+    const loaded = yield* this.hash()
     const differing = Object.keys(loaded).filter((id) => loaded[id] !== replayed[id])
     const hasSkipped = this.trace.skipped !== undefined
     this.trace.onOverruled()
@@ -310,21 +310,13 @@ export class ReplayCheck {
     if (this.stop === never) this.captures = [...this.captures.slice(1 - maxCaptures), [index, this.trace.latest]]
   }
 
-  /** Must be called for each hash that another member reports. */
-  onReported(index: Index, isUnverified: boolean): void {
-    const kind = isUnverified ? "edited" : "unedited"
-    this.reported[kind] = Math.max(this.reported[kind], index)
-  }
-
   /** Must be called when this node is outvoted or tied. */
   onMismatch(index: Index): void {
-    const { since, unverified } = this.handlers
+    const { handlers: { since }, peers: { evidence } } = this
     if (this.options.applier().isBlocked()) return
     // Stop only beside a member without unverified handlers, so that a nondeterministic handler cannot stop them all.
-    if (since <= index && this.reported.unedited >= index && !this.accepts(since)) {
-      return this.block(`${Advice.disagrees(unverified, index)}. ${Advice.memberRemedy}. ${Advice.acceptWith(since)}`)
-    }
-    if (since > index && this.reported.edited >= index) return
+    if (since <= index && evidence.hasReport(index, false) && !this.accepts(since)) return this.blockAsEdited(index)
+    if (since > index && evidence.hasReport(index, true)) return
     // The next version must not be blamed for this difference.
     if (this.contestedAt === 0) {
       this.handlers.trust()
@@ -335,9 +327,15 @@ export class ReplayCheck {
     this.contestedAt = Math.max(this.contestedAt, index)
   }
 
+  private blockAsEdited(index: Index): void {
+    const { since, unverified } = this.handlers
+    this.block(`${Advice.disagrees(unverified, index)}. ${Advice.memberRemedy}. ${Advice.acceptWith(since)}`)
+  }
+
   /** Stores a new baseline if there is one. `agreed` is the last index at which this node has matched a quorum. */
   onCompared(agreed: Index): void {
-    if (agreed < this.contestedAt || this.options.applier().isBlocked()) return
+    // A quorum of members that have all replayed the same edit confirms nothing.
+    if (agreed < this.contestedAt || this.peers.doubtsPast || this.options.applier().isBlocked()) return
     if (this.contestedAt > 0) this.handlers.store()
     this.contestedAt = 0
     const { isAlone, options: { current: { state: { log } } } } = this
@@ -363,62 +361,47 @@ export class ReplayCheck {
     this.resolveAlarm()
   }
 
-  /** Compares the state until all edited handlers that have run are verified, or the time is up. */
-  private readonly verify = Effect.gen({ self: this }, function*() {
-    const [{ handlers, options: { config } }, applier] = [this, this.options.applier()]
-    const comparing = Effect.gen({ self: this }, function*() {
-      while (this.isUnverified && !applier.isBlocked()) {
-        const { since, unverified } = handlers
-        if (!(yield* applier.awaitAgreement(Math.max(...this.trace.unverified.values())))) return
-        handlers.trust(unverified)
-        const isUnchecked = since <= this.lastAtStart && this.reported.unedited < since
-        if (isUnchecked) yield* Effect.logWarning(Advice.unchecked(unverified, since))
-      }
-    })
-    const limit = Math.min(this.holdMillisLeft, config.requestTimeout / 2)
-    const [held, result] = yield* Effect.timed(Effect.timeoutOption(comparing, limit))
-    this.holdMillisLeft = Math.max(0, this.holdMillisLeft - Duration.toMillis(held))
-    if (Option.isNone(result) && this.isUnverified && !applier.isBlocked()) {
-      yield* Effect.logWarning(Advice.unchecked(handlers.unverified, handlers.since))
-      handlers.trust()
-    }
-    this.hasWork.closeUnsafe()
-    applier.wake()
-  })
-
   get run(): Effect.Effect<never> {
-    // The latch may resume this fiber in the middle of a step of the applier.
-    const verifying = this.hasWork.await.pipe(Effect.andThen(Effect.yieldNow), Effect.andThen(this.verify))
-    return Effect.raceFirst(Effect.forever(verifying), this.saves.run)
+    return Effect.raceFirst(this.peers.run, this.saves.run)
   }
 
-  /** At the start of a shutdown, waits until a baseline covers the commands so far. The caller limits the wait. */
+  /** At the start of a shutdown, waits until a quorum confirms the commands so far. The caller limits the wait. */
   readonly confirm = Effect.suspend(() => {
     const { applier, current } = this.options
-    const isDue = !this.isAlone && this.contestedAt === 0 && this.trace.activity > this.covered.confirmed
-    return isDue && !applier().isBlocked()
-      ? Effect.andThen(applier().awaitAgreement(applier().settled() ?? current.state.applied), Effect.yieldNow)
-      : Effect.void
+    if (!this.isUndisputedMember || this.trace.activity <= this.covered.confirmed) return Effect.void
+    const agreement = applier().awaitAgreement(applier().settled() ?? current.state.applied)
+    return Effect.andThen(Effect.raceFirst(agreement, this.peers.awaitIsolation), Effect.yieldNow)
   })
 
-  /** Whether this node has peers, an undisputed state, and a baseline that the next start will reach. */
-  get needsReference(): boolean {
-    const { applier, current } = this.options
-    return !this.isAlone && this.checkpoint === undefined && this.contestedAt === 0 && !applier().isBlocked() &&
-      this.record.value.baselines.some(({ index }) => index > current.state.snapshot.index)
+  /** Whether this node has peers, and no reason to doubt its state. */
+  get isUndisputedMember(): boolean {
+    return !this.isAlone && this.contestedAt === 0 && !this.options.applier().isBlocked()
   }
 
-  /** At the end of a shutdown, saves the reference. The caller limits the wait. */
-  readonly saveReference = Effect.gen({ self: this }, function*() {
-    const { applier, current, files, typed } = this.options
+  /**
+   * At the end of a member's shutdown, stores its own hashes unless a baseline covers all commands, and then the
+   * reference. If the supervisor loses patience, the hashes are already stored.
+   */
+  readonly saveAsMember = Effect.gen({ self: this }, function*() {
+    const { options: { applier, current, files, record, typed }, trace: { activity } } = this
     const index = applier().settled()
-    if (index === undefined || files === undefined || !this.isChecked) return
-    const term = Log.termAt(current.state.log, index)
-    if (typeof term !== "number") return
+    if (index === undefined || index <= current.state.snapshot.index || !this.isChecked) return
+    const [term, state] = [Log.termAt(current.state.log, index), typed.encode()]
+    const hashes = activity > this.covered.latest ? yield* this.hash() : {}
+    if (typeof term !== "number" || !this.isUndisputedMember) return
+    if (activity > this.covered.latest && Object.keys(hashes).length > 0) {
+      this.store(index, { hashes, isConfirmed: false })
+    }
     // A later baseline would discard the reference.
     this.cover(never, true)
-    const checkpoint = yield* Checkpoint.save(files, typed.encode(), this.record.value.reference?.checkpoint)
-    if (checkpoint !== undefined && this.needsReference) this.record.update({ reference: { index, term, checkpoint } })
+    yield* record.flush
+    const { baselines, reference } = this.record.value
+    const isReplayed = baselines.some((each) => each.index > current.state.snapshot.index)
+    if (files === undefined || this.checkpoint !== undefined || !isReplayed) return
+    const checkpoint = yield* Checkpoint.save(files, state, reference?.checkpoint)
+    if (checkpoint !== undefined && this.isUndisputedMember) {
+      this.record.update({ reference: { index, term, checkpoint } })
+    }
   })
 
   /** At the end of a shutdown, saves a sole member's checkpoint. */
@@ -429,7 +412,7 @@ export class ReplayCheck {
   /** Saves a sole member's checkpoint, or only its hashes if the storage has no `files`. */
   private readonly saveIfChanged: Effect.Effect<SaveResult> = Effect.gen({ self: this }, function*() {
     const { options: { applier, current, files, record, typed }, trace: { activity } } = this
-    const result: { hasFailed: boolean; bytes?: number } = { hasFailed: false }
+    const result = { hasFailed: false, bytes: 0, meter: new WorkMeter(this.options.clock) }
     // If the state is changing or unchecked, `next` requests another save.
     const index = applier().settled()
     if (index === undefined || !this.isAlone || !this.isChecked || activity <= this.saved) return result
@@ -437,11 +420,8 @@ export class ReplayCheck {
     if (index < this.lastAtStart) return result
     this.saved = activity
     if (index <= current.state.snapshot.index) return result
-    const state = Stream.tap(
-      typed.encode(),
-      ({ length }) => Effect.sync(() => result.bytes = (result.bytes ?? 0) + length)
-    )
-    const hashes = yield* this.hash
+    const state = Stream.tap(typed.encode(result.meter), ({ length }) => Effect.sync(() => result.bytes += length))
+    const hashes = yield* this.hash(result.meter)
     if (Object.keys(hashes).length === 0) return result
     const checkpoint = files && (yield* Checkpoint.save(files, state, this.checkpoint))
     if (!this.isAlone) return result

@@ -28,7 +28,7 @@ export const share = (notes: Notes | undefined): (channel: Channel) => Notes => 
         message.set(body, 1)
         return notes.send(to, message)
       },
-      isReadBy: (node) => notes?.isReadBy?.(node) !== false,
+      isReadBy: (node) => notes !== undefined && notes.isReadBy?.(node) !== false,
       isArriving: (node) => notes?.isArriving?.(node) === true,
       listen: (receive) => void listeners.set(number, receive)
     }

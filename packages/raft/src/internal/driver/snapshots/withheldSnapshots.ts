@@ -1,26 +1,15 @@
 /** Withholds the snapshot of an outvoted leader, and delays any other until the members have compared their states. */
-import * as FollowerStatus from "../../../engine/data/FollowerStatus.ts"
 import * as Log from "../../../engine/data/Log.ts"
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import { isVoter, isWitness } from "../../../engine/data/membership/Membership.ts"
 import type { InstallSnapshot } from "../../../engine/data/Message.ts"
-import { isLeader, type State } from "../../../engine/data/State.ts"
+import type { State } from "../../../engine/data/State.ts"
 import type { StateGuard } from "../../checks/stateGuard.ts"
+import { respondingFollowers } from "../../machine/stateHolders.ts"
 
-/**
- * The members that can report a state hash. Excludes `to`, witnesses, and members that are unresponsive, blocked or in
- * need of a snapshot.
- */
-const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
-  if (!isLeader(state)) return []
-  const { log, now, role, settings } = state
-  return role.progress
-    .filter(({ heardAt, id, match, readiness }) =>
-      id !== to && !isWitness(Log.membership(log), id) && now - heardAt < settings.electionTimeout &&
-      match >= log.boundary.index && FollowerStatus.obstacleOf(readiness) !== "Release"
-    )
-    .map(({ id }) => id)
-}
+/** The members, apart from `to`, that can report a state hash. */
+const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> =>
+  respondingFollowers(state).flatMap(({ id, isBlocked }) => id === to || isBlocked ? [] : [id])
 
 /** Whether the whole snapshot is withheld, because this node was outvoted. A witness receives no state. */
 export const isUntrustedFor = ({ snapshotTrust }: StateGuard, { log }: State, to: NodeId): boolean =>

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import * as Text from "effect-raft/shared/Text"
 import { TestClock } from "effect/testing"
+import { CheckSchedule } from "../../../../src/internal/checks/divergence/checkSchedule.ts"
 import { DivergenceCheck, type Options } from "../../../../src/internal/checks/divergence/divergenceCheck.ts"
 import { EngineClock } from "../../../../src/internal/primitives/engineClock.ts"
 import { membership } from "../../../fixtures/Nodes.ts"
@@ -12,7 +13,7 @@ const start = Effect.fnUntraced(function*(options: Partial<Options>) {
   /** The times of requests to n2, the number of local hash requests, and the number of membership reads. */
   const seen = { requests: new Array<number>(), hashRequests: 0, membershipReads: 0 }
   const send = (to: string, note: Uint8Array) => {
-    if (to === "n2" && !Text.decode(note).includes("state")) seen.requests.push(clock.currentTimeMillisUnsafe())
+    if (to === "n2" && !Text.decode(note).match(/state|hashing/)) seen.requests.push(clock.currentTimeMillisUnsafe())
     return true
   }
   let done = 0
@@ -106,3 +107,10 @@ it.effect("a process pause during hashing does not suspend the checks", () =>
     yield* TestClock.adjust(15_000)
     assert.isAbove(seen.requests.length, before)
   }))
+
+it("a slow member's hash is charged although a later check has been answered", () => {
+  const schedule = new CheckSchedule()
+  schedule.charge("n1", 8, 1, 0)
+  schedule.charge("n2", 7, 2500, 0)
+  assert.strictEqual(schedule.dueAt(9, () => true), 200_000)
+})

@@ -1,8 +1,9 @@
 /** When a sole member saves its checkpoint. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Schema } from "effect"
+import { Clock, Effect, Layer, Logger, Schema } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Raft, Replicated, Storage } from "effect-raft"
 import { TestClock } from "effect/testing"
+import { CheckpointSchedule } from "../../../../src/internal/checks/replay/checkpointSchedule.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Struct({ count: Schema.Int, padding: Schema.String }),
@@ -13,7 +14,7 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
     { count: 0, padding: "" },
     {
       Add: (state) => [{ ...state, count: state.count + 1 }, undefined],
-      Pad: (state) => [{ ...state, padding: "x".repeat(5_000_000) }, undefined]
+      Pad: (state) => [{ ...state, padding: "x".repeat(250_000) }, undefined]
     }
   )
 }
@@ -74,8 +75,23 @@ const slowSavesAfter = (prepare: Effect.Effect<void, unknown, Counter>) => {
   return withNode(slowSave, program)
 }
 
-it.effect("spends 1% of the time on a large state, after a burst of half a second", () =>
+it.effect("writes 25 KB per second of a large state, after a burst of five saves", () =>
   Effect.map(slowSavesAfter(Counter.use((counter) => counter.Pad())), (saves) => assert.closeTo(saves, 5 + 10, 2)))
+
+it.effect("spends 1% of the time on a small state that is slow to encode", () =>
+  Effect.gen(function*() {
+    const clock = yield* Clock.Clock
+    let saves = 0
+    const save = Effect.map(Effect.sleep(100), () => {
+      saves++
+      schedule.request()
+      return { hasFailed: false, bytes: 100, meter: { millis: 100 } }
+    })
+    const schedule: CheckpointSchedule = new CheckpointSchedule({ now: () => clock.currentTimeMillisUnsafe() }, save)
+    schedule.request()
+    yield* Effect.andThen(Effect.forkChild(schedule.run), advance(100_000))
+    assert.closeTo(saves, 5 + 10, 2)
+  }))
 
 it.effect("keeps saving a small state twice per second on a slow disk", () =>
   Effect.map(slowSavesAfter(Effect.void), (saves) => assert.closeTo(saves, 100 + 200, 10)))

@@ -1,146 +1,29 @@
 /** Restarts nodes with edited handlers, and checks that acknowledged results stay as they were. */
 import { TestCluster } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
-import { Duration, Effect, Layer, Logger, Schema } from "effect"
-import { Locks, MemoryStorage, Raft, RaftConfig, Replicated, Storage } from "effect-raft"
-
-const charge = { payload: { amount: Schema.Int }, success: Schema.Int }
-const definition = {
-  state: Schema.Int,
-  commands: { Charge: Replicated.command(charge) },
-  queries: { Total: Replicated.query({ success: Schema.Int }) }
-}
-class Billing extends Replicated.Service<Billing>()("app/Billing", definition) {}
-class Renamed extends Replicated.Service<Billing>()("app/Billing", {
-  ...definition,
-  commands: { Charge: Replicated.command({ payload: { cents: Schema.Int } }) }
-}) {}
-class Boxed extends Replicated.Service<Billing>()("app/Billing", {
-  ...definition,
-  state: Schema.Struct({ sum: Schema.Int })
-}) {}
-
-const Total = (sum: number) => sum
-/** All of these have the same source. */
-const withFee = (fee: () => number) =>
-  Billing.toLayer(0, { Charge: (sum, { amount }) => [sum + amount + fee(), amount + fee()], Total })
-const original = withFee(() => 0)
-const taxed = Billing.toLayer(0, { Charge: (sum, { amount }) => [sum + amount + 20, amount + 20], Total })
-const minified = Billing.toLayer(0, { Charge: (a, b) => [a + b.amount, b.amount], Total })
-const renamed = Renamed.toLayer(0, { Charge: (sum, { cents }) => [sum + cents, undefined], Total })
-class Refunds extends Replicated.Service<Billing>()("app/Billing", {
-  ...definition,
-  commands: { ...definition.commands, Refund: Replicated.command({}) }
-}) {}
-const Refund = (sum: number) => [sum - 10, undefined] as const
-const withRefund = Refunds.toLayer(0, {
-  Charge: (sum, { amount }) => [sum + amount, amount],
+import { Duration, Effect, Logger, Schema } from "effect"
+import { type Raft, Replicated } from "effect-raft"
+import {
+  Billing,
+  boxed,
+  definition,
+  indexIn,
+  minified,
+  type Node,
+  on,
+  original,
+  Quoted,
+  quoted,
   Refund,
-  Total
-})
-const boxed = (fee: number, earlier = [Replicated.migrateFrom(Schema.Int, (sum) => ({ sum }))]) =>
-  Boxed.toLayer(
-    { sum: 0 },
-    { Charge: ({ sum }, { amount }) => [{ sum: sum + amount + fee }, amount], Total: ({ sum }) => sum },
-    { migrations: earlier }
-  )
-class Quoted extends Replicated.Service<Billing>()("app/Billing", { ...definition, state: Schema.FiniteFromString }) {}
-/** Has the handlers of `minified`, but cannot read its state. */
-const quoted = Quoted.toLayer(0, { Charge: (a, b) => [a + b.amount, b.amount], Total })
-
-/** Hosts only a service of the library. */
-const withoutBilling = Object.assign(
-  (node: Raft.Options) => Layer.merge(Locks.layer(node), Layer.mock(Billing, {})),
-  { machine: Locks.layer.machine }
-)
-
-const makeHost = () => ({
-  disk: MemoryStorage.makeDisk(),
-  release: original,
-  version: "1",
-  acceptReplay: 0,
-  entriesKept: 1000,
-  canSnapshot: true,
-  canSave: true,
-  readDelay: 0,
-  log: ""
-})
-type Host = ReturnType<typeof makeHost>
-
-const nodeOf = (cluster: TestCluster.ScenarioCluster<Billing>, id: string, host: Host) => {
-  const { kill, run, stop } = cluster.node(id)
-  const result = <A>(call: Effect.Effect<A, Replicated.RequestError, Billing>) =>
-    run(Effect.catch(call, (error) => Effect.succeed(error._tag === "Fatal" ? error.message : error._tag)))
-  const start = (release: Host["release"], acceptReplay = 0) =>
-    Effect.andThen(Effect.sync(() => Object.assign(host, { release, acceptReplay })), cluster.start(id))
-  return {
-    host,
-    stop,
-    start,
-    kill: Effect.map(kill, () => MemoryStorage.letGo(host.disk)),
-    deploy: (release: Host["release"], acceptReplay = 0) => Effect.andThen(stop, start(release, acceptReplay)),
-    charge: result(Billing.use((billing) => billing.Charge({ amount: 100 }))),
-    refund: result(Refunds.use((billing) => billing.Refund())),
-    total: result(Billing.use((billing) => billing.Total())),
-    snapshot: run(Effect.orDie(Raft.Raft.use((raft) => raft.snapshot))),
-    alarm: Effect.map(
-      run(Raft.Raft.use((raft) => raft.status)),
-      ({ alarms = [] }) => alarms.filter(({ kind }) => kind === "replay").map(({ message }) => message).join()
-    )
-  }
-}
-type Node = ReturnType<typeof nodeOf>
-
-const settle = Effect.sleep("3 seconds")
-
-const storageOf = (host: Host) =>
-  Layer.effect(
-    Storage.Storage,
-    Effect.map(
-      MemoryStorage.make(host.disk),
-      (storage): Storage.Storage["Service"] => ({
-        ...storage,
-        ...!host.canSnapshot && { takeSnapshot: () => Effect.never },
-        ...host.readDelay > 0 &&
-          { read: (from, _, bytes) => Effect.delay(storage.read(from, from, bytes), host.readDelay) },
-        files: {
-          ...storage.files!,
-          write: (name, bytes) => host.canSave ? storage.files!.write(name, bytes) : Effect.never
-        }
-      })
-    )
-  )
-
-/** Each test starts with a total of 100. */
-const on =
-  (options: TestCluster.ScenarioOptions) =>
-  (title: string, body: (n1: Node, n2: Node, n3: Node) => Generator<Effect.Effect<unknown>, void, never>) =>
-    it.effect(title, () => {
-      const hosts = new Map(["n1", "n2", "n3"].map((id) => [id, makeHost()]))
-      const layer = (node: Raft.Options) => {
-        const host = hosts.get(node.id)!
-        const config = RaftConfig.layer({
-          electionTimeout: 500,
-          heartbeatInterval: 150,
-          entriesKept: host.entriesKept,
-          acceptReplay: host.acceptReplay
-        })
-        return Layer.provide(host.release({ ...node, attributes: { version: host.version } }), [
-          storageOf(host),
-          Logger.layer([Logger.make(({ message }) => host.log += `${String(message)}\n`)]),
-          config
-        ])
-      }
-      return TestCluster.scenario(layer, (cluster) =>
-        Effect.gen(function*() {
-          const nodes = [...hosts].map(([id, host]) => nodeOf(cluster, id, host))
-          yield* Effect.all([settle, nodes[0]!.charge, settle])
-          yield* Effect.gen(() => body(nodes[0]!, nodes[1]!, nodes[2]!))
-          yield* Effect.forEach(nodes.slice(0, options.nodes), ({ kill }) => kill)
-        }), options).pipe(Effect.provide(Logger.layer([])))
-    })
-
-const indexIn = (message: unknown) => Number(/RAFT_ACCEPT_REPLAY=(\d+)/.exec(String(message))?.[1])
+  Refunds,
+  renamed,
+  settle,
+  taxed,
+  Total,
+  withFee,
+  withoutBilling,
+  withRefund
+} from "../../../fixtures/EditedCluster.ts"
 
 const editRecord = ({ host: { disk } }: Node, from: RegExp, to: string) => {
   assert.match(disk.alarms ?? "", from)
