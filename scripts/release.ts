@@ -19,6 +19,7 @@ import {
   releaseEdits,
   ReleaseError
 } from "./releasing/versionEdits.ts"
+import { reports } from "./runners/tiers.ts"
 
 /** These run through npx, because only a release needs them. */
 const linters = [
@@ -60,7 +61,6 @@ const tarballsIn = (worktree: string): ReadonlyArray<string> => globSync("dist/*
 
 /** Makes the complete run. Its reports outlast the worktree. */
 const verify = (worktree: string): void => {
-  const reports = "node_modules/.cache/test-reports"
   try {
     pnpm(worktree, "verify")
   } finally {

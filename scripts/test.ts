@@ -24,7 +24,7 @@ import {
   summaryOf,
   withFailure
 } from "./runners/tally.ts"
-import { selectTiers, tiers } from "./runners/tiers.ts"
+import { reports, selectTiers, tiers } from "./runners/tiers.ts"
 
 type Gate = readonly [name: string, command: string, ...args: ReadonlyArray<string>]
 
@@ -46,9 +46,6 @@ const gatesOf = (choice: string | undefined): ReadonlyArray<Gate> => {
   if (choice === "all") return [...conventions, allTypes]
   return choice === "others" ? [allTypes] : []
 }
-
-/** The folder for Vitest's JSON reports, one for each tier. */
-const reports = "node_modules/.cache/test-reports"
 
 const isComplete = process.argv[2] === "--complete"
 

@@ -8,6 +8,9 @@ export const tiers = ["unit", "search", "system", "compat", "package", "budget",
 
 export type Tier = (typeof tiers)[number]
 
+/** The folder for Vitest's JSON reports, one for each tier. */
+export const reports = "node_modules/.cache/test-reports"
+
 export const tierOf = (file: string): Tier => tiers.find((tier) => file.endsWith(`.${tier}.test.ts`)) ?? "unit"
 
 /** The searches whose sample runs in the unit tier, so that `pnpm test` simulates whole clusters too. */

@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { manifestOf } from "../../scripts/packaging/packages.ts"
 import { installBundled } from "../compatible/CurrentPackages.ts"
 import { programOf, sources } from "../fixtures/programs.ts"
-import { latest, releases, results, unpack } from "../released/Release.ts"
+import { latest, type Release, releasesSince, results, unpack } from "../released/Release.ts"
 
 export interface Library {
   readonly app: string
@@ -29,9 +29,9 @@ const installed = Effect.fnUntraced(function*(finishesJobs: boolean, install: (p
   return { app, cli: join(cli, "dist/main.js"), finishesJobs }
 })
 
-const ofRelease = (release: typeof releases[number]) =>
+const ofRelease = (release: Release) =>
   installed(
-    releases.indexOf(release) > releases.indexOf("8246e2f"),
+    releasesSince("0.7.0").includes(release),
     (project) => cp(join(unpack(release), "node_modules"), join(project, "node_modules"), { recursive: true })
   )
 

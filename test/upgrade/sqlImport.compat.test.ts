@@ -5,19 +5,16 @@ import type { SqlClient } from "effect/sql"
 import { TestConsole } from "effect/testing"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
 import { effectRaft } from "../../packages/cli/test/Directory.ts"
 import { exec } from "../../packages/sql/test/plainFiles.ts"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
-import { copyPrograms } from "../released/Release.ts"
+import { importProgram } from "../released/Release.ts"
 import type * as SqlImport from "./SqlImport.ts"
 import * as Current from "./SqlNode.ts"
 
-const programs = copyPrograms("159a3f6", ["SqlNode.ts", "SqlImport.ts"].map((name) => join(import.meta.dirname, name)))
-const urlOf = (name: string) => pathToFileURL(join(programs, name)).href
-const Released: typeof Current = await import(/* @vite-ignore */ urlOf("SqlNode.ts"))
-const { importFile }: typeof SqlImport = await import(/* @vite-ignore */ urlOf("SqlImport.ts"))
+const Released = await importProgram<typeof Current>("159a3f6", join(import.meta.dirname, "SqlNode.ts"))
+const { importFile } = await importProgram<typeof SqlImport>("159a3f6", join(import.meta.dirname, "SqlImport.ts"))
 
 /** Stores `changes()` after a full-text write of two rows: 1 at format version 2, and 2 at version 4. */
 const write = (sql: SqlClient.SqlClient) =>
