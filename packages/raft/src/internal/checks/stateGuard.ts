@@ -79,6 +79,7 @@ export class StateGuard implements Facts {
       onVerdictRemoved: applier.wake,
       onDiverged: this.onDiverged,
       onPeerDiverged: (id: string) => this.rebuild?.onPeerDiverged(id),
+      isApplying: () => this.halt === undefined && this.fetch?.isActive !== true,
       repairs: rebuild !== undefined,
       isIdleSince: machine.isIdleSince,
       restoresOf: machine.parts?.restoresOf,
@@ -163,10 +164,9 @@ export class StateGuard implements Facts {
     isBlocked: () => this.status().isBlocked,
     awaitAgreement: (index) => this.check.awaitAgreement(index, this.replay?.machine),
     requestComparison: () => this.check.requestComparison(),
-    hashing: () => this.check.progress.members,
+    ping: (id) => this.check.ping(id),
+    isApplying: (id) => this.check.progress.isApplying(id),
     canCompareWith: (id) => this.options.others.notes.isReadBy?.(id) !== false,
-    // Every version ignores an empty message.
-    isConnected: (id) => this.options.others.notes.send(id, new Uint8Array()),
     onReplaced: (position) => {
       this.options.machine.discardReplies()
       this.options.machine.restored(position)

@@ -4,15 +4,15 @@
 import * as Effect from "effect/Effect"
 import type { Index } from "../../engine/data/LogPosition.ts"
 import type { DivergenceCheck } from "../checks/divergence/divergenceCheck.ts"
-import type { ServingStatus } from "../checks/servingStatus.ts"
+import type { Facts, ServingStatus } from "../checks/servingStatus.ts"
 import type { ApplyTarget } from "../machine/applyTarget.ts"
 
 export interface Options {
   readonly machine: Pick<ApplyTarget, "discardReplies" | "holdReplies" | "notify">
-  readonly check: Pick<DivergenceCheck, "compareSoon" | "quarantine">
+  readonly check: Pick<DivergenceCheck, "compareSoon"> & Pick<Facts, "quarantine">
   readonly lastAtStart: Index
   readonly lastApplied: () => Index
-  readonly status: () => ServingStatus
+  readonly status: () => Pick<ServingStatus, "replies">
   /** Wakes the loop. */
   readonly wake: () => void
 }

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import * as Text from "effect-raft/shared/Text"
 import * as StateMachine from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
-import { type Options, ReplyDelivery } from "../../../src/internal/driver/replyDelivery.ts"
+import { ReplyDelivery } from "../../../src/internal/driver/replyDelivery.ts"
 import * as TestNodes from "../../clusters/TestNodes.ts"
 
 const { result, seeded } = TestNodes
@@ -49,11 +49,13 @@ it("discards the held replies after 100,000 entries, and holds the later ones", 
   const calls: Array<string> = []
   let applied = 0
   const replies = new ReplyDelivery({
-    machine: { holdReplies: () => calls.push("hold"), discardReplies: () => calls.push("discard") },
+    machine: { holdReplies: () => calls.push("hold"), discardReplies: () => calls.push("discard"), notify: () => {} },
+    check: { compareSoon: () => {}, quarantine: { phase: "Released", reason: undefined } },
+    wake: () => {},
     lastAtStart: 0,
     lastApplied: () => applied,
     status: () => ({ replies: "Hold" })
-  } as unknown as Options)
+  })
   for (applied of [500_000, 600_000, 600_001, 600_002]) replies.deliver()
   assert.deepStrictEqual(calls, ["hold", "hold", "discard", "hold"])
 })

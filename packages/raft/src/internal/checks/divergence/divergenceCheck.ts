@@ -29,7 +29,7 @@ import { Disputes } from "./disputes.ts"
 import { advice, repairAdvice, tieAdvice } from "./divergenceAdvice.ts"
 import { type Message, messages } from "./hashMessages.ts"
 import { HashProgress } from "./hashProgress.ts"
-import { hashState, sleepFactor } from "./hashState.ts"
+import { hashState } from "./hashState.ts"
 import {
   type Hashes,
   type HashReport,
@@ -39,6 +39,7 @@ import {
   soleMachine
 } from "./machineHashes.ts"
 import { type Options as QuarantineOptions, Quarantine } from "./quarantine.ts"
+import { SnapshotDeadline } from "./snapshotDeadline.ts"
 
 export interface Options extends MarkOptions, Omit<QuarantineOptions, "disputes" | "record"> {
   readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
@@ -60,6 +61,8 @@ export interface Options extends MarkOptions, Omit<QuarantineOptions, "disputes"
   readonly onPeerDiverged?: (machine: string) => void
   /** Called when a comparison may have ended the quarantine. */
   readonly onVerdictRemoved?: () => void
+  /** Whether this node applies entries, so that it will reach a requested index. */
+  readonly isApplying?: () => boolean
   /** Whether diverged members rebuild their state by themselves. */
   readonly repairs: boolean
   readonly replay?: ReplayCheck | undefined
@@ -67,12 +70,6 @@ export interface Options extends MarkOptions, Omit<QuarantineOptions, "disputes"
 
 /** The backoff for checks after startup. Under write load, a new entry arrives before the first delay ends. */
 const startupBackoffLimits = { first: 100, longest: responseTimeout }
-
-/**
- * A node compares state hashes before it sends a snapshot. It waits for the result for this many milliseconds, plus
- * twice the duration of the last comparison. That is long enough to detect a mismatch; see `Disputes.isDisputed`.
- */
-const snapshotTimeout = 3000
 
 const never = Number.POSITIVE_INFINITY
 
@@ -135,8 +132,7 @@ export class DivergenceCheck {
   private isChecked = false
   /** The highest index at which another member has requested or reported a hash. */
   private lastHeard: Index = 0
-  /** The last snapshot whose state has not been compared yet, and the deadline for that comparison. */
-  private uncompared: { readonly index: Index; readonly until: number } | undefined
+  private readonly snapshotDeadline = new SnapshotDeadline()
   /** The index of the last snapshot that needed a fresh hash. `isPending` is true until `run` has handled it. */
   private rehash = { index: 0, isPending: false }
 
@@ -194,9 +190,7 @@ export class DivergenceCheck {
 
   /**
    * Whether this node's snapshot at `index` must wait until its state has been compared with that of `peers`. A leader
-   * starts that comparison. The wait is limited, because a member may never report a hash. A snapshot that replaces the
-   * waiting snapshot inherits its deadline. If the deadline restarted, a node under load would never complete a
-   * transfer.
+   * starts that comparison. The wait is limited; see `snapshotDeadline.ts`.
    */
   awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
     const { clock, id, membership } = this.options
@@ -208,17 +202,12 @@ export class DivergenceCheck {
       this.wakeup.openUnsafe()
     }
     if (this.hashes.isConfirmed(this.machines.inUse(), index, id, peers, membership())) {
-      this.uncompared = undefined
+      this.snapshotDeadline.clear()
       return false
     }
     const now = clock.now()
-    if (this.uncompared?.index !== index) {
-      const previous = this.uncompared?.until ?? Number.NEGATIVE_INFINITY
-      const timeout = snapshotTimeout + 2 * (1 + sleepFactor) * this.schedule.slowest.took
-      this.uncompared = { index, until: now < previous + snapshotTimeout ? previous : now + timeout }
-      this.compareSoon()
-    }
-    return now < this.uncompared.until
+    if (this.snapshotDeadline.start(index, this.schedule.slowest.took, now)) this.compareSoon()
+    return !this.snapshotDeadline.hasPassed(now)
   }
 
   /** On the leader, starts the next check without waiting for the interval or the time budget. */
@@ -234,6 +223,10 @@ export class DivergenceCheck {
     if (isRunning) return
     this.requestUrgently()
     this.wakeup.openUnsafe()
+  }
+
+  ping(id: NodeId): boolean {
+    return this.options.notes.send(id, messages.write("ping"))
   }
 
   /** Must be called between batches of commands, with the last applied index. */
@@ -490,6 +483,11 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
+    if (read.value === "pong") return this.progress.onPong(from)
+    if (read.value === "ping") {
+      if (this.options.isApplying?.() === true) this.options.notes.send(from, messages.write("pong"))
+      return
+    }
     if ("hashing" in read.value) {
       this.progress.onNotice(from, read.value.hashing)
       return this.hashes.onHashing(read.value.hashing, from, this.options.clock.now())

@@ -29,8 +29,11 @@ const Message = Schema.Struct({
   isUrgent: Schema.optionalKey(Schema.Boolean)
 })
 
-/** The sender is still working on its hashes at this index; see `hashProgress.ts`. Versions before 0.8.0 ignore it. */
-const Notice = Schema.Struct({ hashing: Schema.Natural })
+/**
+ * Says that a hash can be expected; see `hashProgress.ts`. With `hashing`, the sender is working on the hashes at that
+ * index. A member that applies entries answers a `ping`. Versions before 0.8.0 ignore these messages.
+ */
+const Notice = Schema.Union([Schema.Struct({ hashing: Schema.Natural }), Schema.Literals(["ping", "pong"])])
 
 export type Message = typeof Message.Type | typeof Notice.Type
 

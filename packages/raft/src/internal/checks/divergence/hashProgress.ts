@@ -13,6 +13,8 @@ const noticeInterval = 100
 export class HashProgress {
   private readonly clock: Pick<EngineClock, "now">
   private readonly notices = new Map<NodeId, { readonly after: Index; readonly until: number }>()
+  /** Until when each member's answer to a ping counts. A member that still replays its log has nothing to hash yet. */
+  private readonly pongs = new Map<NodeId, number>()
   /** The index of the hash that this node is working on. */
   own: Index | undefined
   /** A member waits for a hash at or after this index. */
@@ -38,6 +40,14 @@ export class HashProgress {
 
   onNotice(from: NodeId, after: Index): void {
     this.notices.set(from, { after, until: this.clock.now() + silenceTimeout })
+  }
+
+  onPong(from: NodeId): void {
+    this.pongs.set(from, this.clock.now() + silenceTimeout)
+  }
+
+  isApplying(id: NodeId): boolean {
+    return this.clock.now() < (this.pongs.get(id) ?? Number.NEGATIVE_INFINITY)
   }
 
   onReport(from: NodeId, after: Index): void {

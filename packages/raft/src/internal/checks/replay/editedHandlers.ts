@@ -82,10 +82,6 @@ export class EditedHandlers {
     }
   }
 
-  haveMatched(names: ReadonlyArray<string>): boolean {
-    return names.every((name) => this.matched.has(name))
-  }
-
   /** Trusts the handlers that have matched, and have not run since. */
   trustMatched(): void {
     this.trust([...this.matched].filter((name) => !this.trace.unverified.has(name)))

@@ -27,11 +27,12 @@ export interface Control {
   readonly awaitAgreement: (index: Index) => Effect.Effect<boolean>
   /** Asks the leader for a comparison, unless one is in progress. */
   readonly requestComparison: () => void
-  /** The other members that are working on a hash. */
-  readonly hashing: () => ReadonlyArray<NodeId>
+  /** Asks a member whether it applies entries. Returns false if it is not connected. */
+  readonly ping: (id: NodeId) => boolean
+  /** Whether a member has just answered a ping. Versions before 0.8.0 never do. */
+  readonly isApplying: (id: NodeId) => boolean
   /** False if there is no side channel to this member, on which hashes could be exchanged. */
   readonly canCompareWith: (id: NodeId) => boolean
-  readonly isConnected: (id: NodeId) => boolean
   readonly wake: () => void
 }
 
@@ -45,6 +46,11 @@ export interface Options {
   readonly accepts: (index: Index) => boolean
   /** Called if the state at `index` differs from that of a member without unverified handlers. */
   readonly onDifferent: (index: Index) => void
+  /**
+   * Stops the node if its replay has contradicted its own hash, and returns whether it has. Called when another member
+   * has replayed to the same state, which rules out a nondeterministic handler.
+   */
+  readonly blockIfContradicted: () => boolean
 }
 
 /** The total wait at first calls per start, in milliseconds. A tie takes one second if a member is down. */
@@ -87,8 +93,11 @@ export class PeerCheck {
 
   /** For whom this member waits, for operators. */
   get warning(): string | undefined {
-    const { applier, handlers } = this.options
-    return this.doubtsPast && !applier().isBlocked() ? Advice.waiting(handlers.unverified, this.awaited) : undefined
+    const { awaited, options: { applier, current, handlers } } = this
+    if (!this.doubtsPast || applier().isBlocked()) return undefined
+    const message = Advice.waiting(handlers.unverified, awaited)
+    const blocked = respondingFollowers(current.state).find(({ id, isBlocked }) => isBlocked && awaited.includes(id))
+    return blocked === undefined ? message : `${message}. ${Advice.blockedPeer(blocked.id, handlers.since)}`
   }
 
   /** Must be called between batches. */
@@ -113,17 +122,15 @@ export class PeerCheck {
   }
 
   /**
-   * The members from which a hash can be expected. A follower knows only that its leader responds. A leader counts
-   * blocked members if it has no others, because the same edit may have stopped them.
+   * The members from which a hash can be expected. Those that answer no ping count too if one of the two nodes
+   * leads the other. A leader counts blocked members if it has no others, because the same edit may have stopped them.
    */
   private get responding(): ReadonlyArray<NodeId> {
     const [{ state }, applier] = [this.options.current, this.options.applier()]
     const followers = respondingFollowers(state)
     const serving = followers.filter(({ isBlocked }) => !isBlocked)
     const known = isLeader(state) ? (serving.length > 0 ? serving : followers).map(({ id }) => id) : [state.leader]
-    return this.others.filter((id) =>
-      applier.hashing().includes(id) || (known.includes(id) && applier.canCompareWith(id))
-    )
+    return this.others.filter((id) => applier.isApplying(id) || (known.includes(id) && applier.canCompareWith(id)))
   }
 
   private get others(): ReadonlyArray<NodeId> {
@@ -133,7 +140,7 @@ export class PeerCheck {
 
   /** Completes once no other member that holds state is connected. */
   readonly awaitIsolation = Effect.gen({ self: this }, function*() {
-    while (this.others.some(this.options.applier().isConnected)) yield* Effect.sleep(pollInterval)
+    while (this.others.some(this.options.applier().ping)) yield* Effect.sleep(pollInterval)
   })
 
   /**
@@ -149,6 +156,7 @@ export class PeerCheck {
       const missing = this.others.filter((id) => !answers.some(({ from }) => from === id))
       const isConfirmed = answers.some(({ result }) => result === "Equal")
       if (isConfirmed || missing.length === 0 || this.evidence.isUnhashable(index)) return answers
+      for (const id of missing) applier.ping(id)
       this.awaited = this.responding.filter((id) => missing.includes(id))
       // A member without a leader cannot tell who responds, and could not become ready anyway.
       if (this.awaited.length > 0 || current.state.leader === undefined) silentSince = now
@@ -165,7 +173,8 @@ export class PeerCheck {
   })
 
   private readonly checkPast = Effect.fnUntraced({ self: this }, function*(past: NonNullable<PeerCheck["past"]>) {
-    const { accepts, current, handlers, handlers: { latest, since, unverified }, onDifferent } = this.options
+    const { accepts, blockIfContradicted, current, handlers, onDifferent } = this.options
+    const { latest, since, unverified } = handlers
     if (accepts(since)) return handlers.trust(unverified)
     const answers = yield* this.collect(Math.max(past.caughtUpAt, latest))
     this.awaited = []
@@ -175,9 +184,10 @@ export class PeerCheck {
     const [equal, different] = [find("Equal"), find("Different")]
     if (equal !== undefined) return handlers.trustUpTo(equal.index)
     if (different !== undefined) return onDifferent(different.index)
-    // The first member of a migration's rollout can compare only with its own earlier state.
-    const isExpected = find("Incomparable") !== undefined && handlers.haveMatched(unverified)
-    if (!isExpected) yield* Effect.logWarning(Advice.unchecked(unverified, since))
+    if (find("EqualUnverified") !== undefined && blockIfContradicted()) return
+    yield* find("Incomparable") === undefined
+      ? Effect.logWarning(Advice.unchecked(unverified, since))
+      : Effect.logInfo(Advice.incomparable(unverified, since))
     handlers.trust(unverified)
   })
 

@@ -10,13 +10,13 @@ export interface Report {
 }
 
 /**
- * One member's hash beside this node's. An `Unverified` member proves nothing, because it may run the same edit. An
+ * One member's hash beside this node's. An unverified member confirms nothing, because it may run the same edit. An
  * `Incomparable` one usually has another state schema.
  */
 export interface Answer {
   readonly from: NodeId
   readonly index: Index
-  readonly result: "Equal" | "Different" | "Unverified" | "Incomparable"
+  readonly result: "Equal" | "Different" | "EqualUnverified" | "DifferentUnverified" | "Incomparable"
 }
 
 /** For how many indexes the reports are kept. A slow member reports long after the others. */
@@ -24,7 +24,7 @@ const maxIndexes = 64
 
 const resultOf = (own: Report, { hash, isUnverified }: Report): Answer["result"] => {
   if (own.hash === undefined || hash === undefined || formOf(own.hash) !== formOf(hash)) return "Incomparable"
-  if (isUnverified) return "Unverified"
+  if (isUnverified) return own.hash === hash ? "EqualUnverified" : "DifferentUnverified"
   return own.hash === hash ? "Equal" : "Different"
 }
 

@@ -43,8 +43,15 @@ export const unchecked = (handlers: Names, since: Index): string =>
   "If the edit changes their results, correct the state with a command. `effect-raft alarms clear` clears an alarm"
 
 export const waiting = (handlers: Names, members: Names): string =>
-  `the code of ${handlers.join(", ")} has changed, so this node serves nothing until it has ` +
-  (members.length === 0 ? "caught up and compared its state" : `compared its state with ${members.join(" or ")}`)
+  `the code of ${handlers.join(", ")} has changed, so this node serves nothing until it has caught up and ` +
+  `compared its state with ${members.join(" or ") || "an earlier hash or another member"}`
+
+export const blockedPeer = (id: string, since: Index): string =>
+  `${id} is blocked, so start it with the version that it ran before. Otherwise, ${acceptWith(since)}`
+
+export const incomparable = (handlers: Names, since: Index): string =>
+  `the code of ${handlers.join(", ")} has changed. Its commands from entry ${since} on are not compared, because ` +
+  "no member with the same state schema can confirm them"
 
 export const uncompared = (handlers: Names): string =>
   `the code of ${handlers.join(", ")} has changed. It has applied only new commands, so their replies no longer wait ` +

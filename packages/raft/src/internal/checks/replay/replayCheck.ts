@@ -83,6 +83,8 @@ export class ReplayCheck {
   private rewritten: ReadonlyArray<string> = []
   private readonly saves: CheckpointSchedule
   readonly peers: PeerCheck
+  /** The message about a baseline that the replay has not reproduced, if the operator has not accepted that. */
+  private contradiction: string | undefined
   /** The last index at which this node's state differed from another member's for an unknown reason. */
   private contestedAt: Index = 0
 
@@ -97,7 +99,11 @@ export class ReplayCheck {
       ...options,
       handlers: this.handlers,
       accepts: (index) => this.accepts(index),
-      onDifferent: (index) => this.blockAsEdited(index)
+      onDifferent: (index) => this.blockAsEdited(index),
+      blockIfContradicted: () => {
+        if (this.contradiction !== undefined) this.block(this.contradiction)
+        return this.contradiction !== undefined
+      }
     })
     this.pending = this.record.value.baselines
     this.saves = new CheckpointSchedule(options.clock, this.saveIfChanged)
@@ -197,10 +203,12 @@ export class ReplayCheck {
     if (differing.length > 0) {
       const message = Advice.differs(differing, index)
       if (this.accepts(index)) yield* Effect.logWarning(`${message}. RAFT_ACCEPT_REPLAY accepts that`)
-      else if (baseline.isConfirmed || baseline.code !== this.handlers.code) {
+      else {
         const last = this.isAlone ? this.lastAtStart : this.pending.at(-1)?.index ?? index
-        return this.block(`${message}. ${remedy}. ${Advice.acceptWith(last)}`)
-      } else yield* this.alarm(differing, `${message}. A handler is not deterministic, or uses code that was edited`)
+        this.contradiction = `${message}. ${remedy}. ${Advice.acceptWith(last)}`
+        if (baseline.isConfirmed || baseline.code !== this.handlers.code) return this.block(this.contradiction)
+        yield* this.alarm(differing, `${message}. A handler is not deterministic, or uses code that was edited`)
+      }
     }
     const compared = services.filter((id) => !changed.includes(id) || differing.includes(id))
     this.handlers.onMatched(compared)
@@ -380,7 +388,7 @@ export class ReplayCheck {
 
   /**
    * At the end of a member's shutdown, stores its own hashes unless a baseline covers all commands, and then the
-   * reference. If the supervisor loses patience, the hashes are already stored.
+   * reference. If the process is killed during the longer second step, the hashes are already stored.
    */
   readonly saveAsMember = Effect.gen({ self: this }, function*() {
     const { options: { applier, current, files, record, typed }, trace: { activity } } = this

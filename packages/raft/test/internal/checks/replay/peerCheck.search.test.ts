@@ -64,6 +64,7 @@ describe.each([["three members", {}], ["two members and a witness", witness]])("
     yield* Effect.all([n1.stop, settle, n2.charge, n2.charge, settle, n2.stop, n3.stop])
     yield* Effect.forEach(nodes, ({ start }) => start(rare))
     assert.notInclude(yield* Effect.replicateEffect(Effect.delay(n1.total, 200), 5), 301)
+    assert.match(yield* n1.reasons, /n2 is blocked, so start it with the version that it ran before/)
     yield* Effect.andThen(Effect.forEach([n2, n3, n1], ({ deploy }) => deploy(original)), settle)
     assert.strictEqual(yield* n1.total, 300)
   })
@@ -120,6 +121,24 @@ describe("three members", () => {
     assert.deepStrictEqual(yield* Effect.all([n1.total, n2.total, n3.total]), [200, 200, 200])
   })
 
+  test("do not let two edited members confirm each other while the third still replays", function*(n1, n2, n3) {
+    yield* Effect.all([n1.snapshot, n2.snapshot, settle])
+    const records = [n1, n2].map(({ host }) => host.disk.alarms)
+    yield* Effect.all([n1.charge, settle, n1.kill, n2.kill, n3.stop])
+    for (const [at, { host }] of [n1, n2].entries()) host.disk.alarms = records[at]
+    n3.host.readDelay = 3000
+    yield* Effect.all([n3.start(original), n1.start(taxed), n2.start(taxed)])
+    yield* Effect.all([assertStops(n1), assertStops(n2)], { concurrency: 2 })
+  })
+
+  test("all stop if an edited constant contradicts their unconfirmed hashes", function*(...nodes) {
+    slowDown(nodes, 5000)
+    yield* Effect.all([Effect.forEach(nodes, ({ snapshot }) => snapshot), nodes[0].charge, Effect.sleep(500)])
+    yield* Effect.forEach(nodes, ({ stop }) => stop)
+    yield* Effect.forEach(nodes, ({ start }) => start(withFee(() => 5)))
+    yield* Effect.forEach(nodes, assertStops, { concurrency: 3 })
+  })
+
   test("wait for a slow member before they call a mismatch a tie", function*(n1, n2, n3) {
     yield* Effect.all([n1.snapshot, n1.deploy(withFee(() => 5)), settle])
     slowDown([n3], 20_000)
@@ -129,8 +148,9 @@ describe("three members", () => {
   })
 
   test("log no warning when a migration's first member has missed a command", function*(n1, n2) {
-    yield* Effect.all([n1.stop, settle, n2.charge, n1.start(boxed(0)), readyWithin(n1, 2000)])
+    yield* Effect.all([n1.snapshot, n1.stop, settle, n2.charge, n1.start(boxed(0)), readyWithin(n1, 2000)])
     assert.notMatch(n1.host.warnings, /has changed/)
+    assert.match(n1.host.log, /are not compared/)
   })
 
   for (const how of ["stop", "kill"] as const) {
