@@ -1,5 +1,5 @@
 /**
- * An HTTP application on one member, with an ORM, a typed service, locks, two queues and a cron job. It runs on
+ * An HTTP application on one member, with an ORM, two typed services, locks, two queues and a cron job. It runs on
  * 0.6.0 and later, and retries no request. Its argument is its `Settings`.
  */
 import { RaftNode } from "@effect-raft/node"
@@ -9,7 +9,20 @@ import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import * as Stores from "@effect-raft/stores"
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Cause, Clock, Cron, DateTime, type Duration, Effect, Fiber, Layer, Random, Schedule, Schema } from "effect"
+import {
+  Cause,
+  Clock,
+  Cron,
+  DateTime,
+  type Duration,
+  Effect,
+  Fiber,
+  HashMap,
+  Layer,
+  Random,
+  Schedule,
+  Schema
+} from "effect"
 import * as EffectRaft from "effect-raft"
 import { Locks, Logging, Raft, RaftConfig, Replicated, ReplicatedCron } from "effect-raft"
 import { HttpRouter, HttpServerResponse } from "effect/http"
@@ -25,6 +38,10 @@ export interface Settings {
   readonly directory: string
   /** The number of rows in `products`. */
   readonly products: number
+  /** The number of records in `Customers`, once they are imported. */
+  readonly records: number
+  /** Whether the command handlers have another source text with the same behaviour, as after a change of bundler. */
+  readonly isRebundled: boolean
   /** Whether the command `Charge` is at version 2, which charges 105 instead of 100. */
   readonly isEdited: boolean
   readonly config: { readonly requestTimeout?: number }
@@ -42,9 +59,14 @@ interface Tables {
 
 type Database = Effect.Success<ReturnType<typeof Kysely.make<Tables>>>
 
-const { config, directory, id, isEdited, journal, listen, port, products, work }: Settings = JSON.parse(
-  process.argv[2]!
-)
+const { config, directory, id, isEdited, isRebundled, journal, listen, port, products, records, work }: Settings = JSON
+  .parse(
+    process.argv[2]!
+  )
+
+/** A command handler as this build has it. The replay check reads only the text of the outermost function. */
+const built = <State, Payload, Result>(handler: (state: State, payload: Payload) => Result): typeof handler =>
+  isRebundled ? (state, payload) => handler(state, payload) : handler
 
 const Charges = Schema.Array(Schema.Struct({ key: Schema.String, cents: Schema.Int }))
 
@@ -56,17 +78,60 @@ class Billing extends Replicated.Service<Billing>()("shop/Billing", {
   queries: { All: Replicated.query({ success: Charges }) }
 }) {}
 
-const charge = (cents: number) => (all: typeof Charges.Type, { key }: { readonly key: string }) =>
-  [[...all, { key, cents }], cents] as const
+const charge = (cents: number) =>
+  built((all: typeof Charges.Type, { key }: { readonly key: string }) => [[...all, { key, cents }], cents] as const)
 
 const billing = isEdited
   ? Billing.toLayer([], { Charge: charge(105), All: (all) => all }, { previous: { Charge: charge(100) } })
   : Billing.toLayer([], { Charge: charge(100), All: (all) => all })
 
+const Customer = Schema.Struct({ name: Schema.String, email: Schema.String, visits: Schema.Int })
+const Visits = Schema.Array(Schema.Struct({ key: Schema.String }))
+
+/** The large typed state. */
+class Customers extends Replicated.Service<Customers>()("shop/Customers", {
+  state: Schema.Struct({ byId: Schema.HashMap(Schema.String, Customer), visits: Visits }),
+  commands: {
+    Import: Replicated.command({ payload: { batch: Schema.Array(Schema.Tuple([Schema.String, Customer])) } }),
+    Visit: Replicated.command({ payload: { key: Schema.String, customer: Schema.String } })
+  },
+  queries: { Count: Replicated.query({ success: Schema.Int }), Visits: Replicated.query({ success: Visits }) }
+}) {
+  static readonly layer = Customers.toLayer(
+    { byId: HashMap.empty(), visits: [] },
+    {
+      Import: built(({ byId, visits }, { batch }) => [{ byId: HashMap.setMany(byId, batch), visits }, undefined]),
+      Visit: built(({ byId, visits }, { customer, key }) => {
+        const before = HashMap.getUnsafe(byId, customer)
+        const after = { ...before, visits: before.visits + 1 }
+        return [{ byId: HashMap.set(byId, customer, after), visits: [...visits, { key }] }, undefined]
+      }),
+      Count: ({ byId }) => HashMap.size(byId),
+      Visits: ({ visits }) => visits
+    }
+  )
+}
+
+const customerId = (index: number) => `customer-${String(index).padStart(8, "0")}`
+
+/** A record with its ID, which take about 100 bytes as JSON. */
+const customerAt = (index: number) =>
+  [customerId(index), { name: `Customer ${index}`, email: `${customerId(index)}@example.com`, visits: 0 }] as const
+
+/** Imports the next batch of customers, and returns how many there are. */
+const importBatch = Effect.gen(function*() {
+  const customers = yield* Customers
+  const count = yield* customers.Count()
+  const batch = Array.from({ length: Math.min(1000, records - count) }, (_, offset) => customerAt(count + offset))
+  yield* customers.Import({ batch })
+  return count + batch.length
+})
+
 /** In release 0.6.0, `RaftNode` does not add cron by itself. */
 const services = [
   Sql.service(),
   billing,
+  Customers.layer,
   ...Stores.services,
   ReplicatedCron.layer
 ] as const
@@ -128,7 +193,7 @@ const startWork = Effect.fnUntraced(function*(db: Database, mails: Effect.Succes
 })
 
 const makeHandlers = Effect.gen(function*() {
-  const [db, charges] = [yield* Kysely.make<Tables>(), yield* Billing]
+  const [db, charges, customers] = [yield* Kysely.make<Tables>(), yield* Billing, yield* Customers]
   const mails = yield* makeQueue
   const sqlMails = Fiber.join(yield* Effect.forkScoped(startWork(db, mails)))
   const withProduct = <A>(use: (product: number) => Promise<A>) =>
@@ -153,13 +218,18 @@ const makeHandlers = Effect.gen(function*() {
         })
       ),
     command: (key: string) => charges.Charge({ key }),
+    visit: (key: string) =>
+      Effect.flatMap(Random.nextIntBetween(0, records - 1), (at) => customers.Visit({ key, customer: customerId(at) })),
+    import: () => importBatch,
+    count: () => customers.Count(),
+    isLeader: () => Raft.Raft.use((raft) => Effect.map(raft.status, ({ leader }) => leader === id)),
     lock: (key: string) => Locks.withLock(`stock ${key.at(-1)}`, () => insert(key)),
     job: (key: string) => mails.offer(key),
     sqlJob: (key: string) => Effect.flatMap(sqlMails, ({ offer }) => offer(key)),
     ready: () => Effect.timeout(Raft.ready, config.requestTimeout ?? "1 second"),
     keys: () =>
       Effect.map(
-        Effect.all([keysOf("orders"), keysOf("mails"), charges.All()]),
+        Effect.all([keysOf("orders"), keysOf("mails"), charges.All(), customers.Visits()]),
         (all) => all.flat().map(({ key }) => key)
       )
   }

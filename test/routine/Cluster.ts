@@ -1,5 +1,5 @@
 /** Three processes of `App.ts` behind a balancer, with 2 ms round trips, and what an operator does with them. */
-import { Deferred, Effect, Random } from "effect"
+import { Deferred, Effect, Random, Schedule, type Scope } from "effect"
 import { execFile, spawn } from "node:child_process"
 import { once } from "node:events"
 import { closeSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs"
@@ -12,6 +12,7 @@ import type { Settings } from "./App.ts"
 import * as Balancer from "./Balancer.ts"
 import type { Library } from "./Library.ts"
 import type { Lifetime } from "./Runs.ts"
+import * as Warnings from "./Warnings.ts"
 
 /** What a member runs. */
 export interface Image {
@@ -19,10 +20,12 @@ export interface Image {
   /** The path of Node's executable. */
   readonly node: string
   readonly isEdited: boolean
+  readonly isRebundled: boolean
 }
 
 export interface Options {
   readonly megabytes: number
+  readonly records: Settings["records"]
   readonly config: Settings["config"]
   readonly work: Settings["work"]
   /** The directory for the members' logs and journals. */
@@ -77,25 +80,34 @@ const listOf = (hosts: ReadonlyArray<Host>) => hosts.map(({ id, raft }) => `${id
 /** The heap limits for a 512 MB container. On a large machine, V8 would let garbage fill hundreds of megabytes. */
 const heapLimits = ["--max-old-space-size=256", "--max-semi-space-size=4"]
 
-/** Starts a process. `crashed` fails if it ends in any other way than by a graceful `stop`. */
+/** Starts a process. `crashed` fails if it ends in any other way than by a graceful `stop` or by `kill`. */
 const launch = Effect.fnUntraced(
   function*(image: Image, settings: Settings, logs: string, crashed: Deferred.Deferred<never, string>) {
     const lifetime: Lifetime = { journal: settings.journal, mayRepeat: !image.library.finishesJobs }
     writeFileSync(lifetime.journal, "")
     const log = openSync(join(logs, `${settings.id}.log`), "a")
-    const child = spawn(image.node, [...heapLimits, image.library.app, JSON.stringify(settings)], {
-      stdio: ["pipe", log, log]
+    // A large typed state does not fit in that container, so it gets Node's default heap.
+    const flags = settings.records === 0 ? heapLimits : []
+    const child = spawn(image.node, [...flags, image.library.app, JSON.stringify(settings)], {
+      stdio: ["pipe", log, log],
+      env: { ...process.env, LOG_FORMAT: "logfmt" }
     })
     closeSync(log)
+    let isKilled = false
     const exited = once(child, "exit").then(([code, signal]) => {
-      if (!child.killed || code !== 0) {
+      if (!isKilled && (!child.killed || code !== 0)) {
         Deferred.doneUnsafe(crashed, Effect.fail(`${settings.id} exited with ${code ?? signal}`))
       }
     })
     const end = (signal: NodeJS.Signals) => Effect.promise(() => (child.kill(signal), exited))
     yield* Effect.addFinalizer(() => end("SIGKILL"))
     const stop = Effect.andThen(Effect.sync(() => lifetime.stoppedAt = Date.now()), end("SIGTERM"))
-    return { pid: child.pid!, lifetime, stop }
+    const kill = Effect.suspend(() => {
+      isKilled = true
+      lifetime.mayRepeat = true
+      return end("SIGKILL")
+    })
+    return { pid: child.pid!, lifetime, stop, kill }
   }
 )
 
@@ -103,14 +115,31 @@ type Member =
   & Effect.Success<ReturnType<typeof launch>>
   & Effect.Success<ReturnType<ReturnType<typeof Balancer.make>["register"]>>
 
+type Start = (host: Host) => Effect.Effect<Member, never, Scope.Scope>
+
+const findLeader = Effect.fnUntraced(function*(members: ReadonlyMap<Host, Member>) {
+  for (const [host, member] of members) if ((yield* member.send("isLeader")).body === "true") return { host, member }
+  return yield* Effect.fail("no member is the leader")
+}, Effect.retry({ schedule: Schedule.spaced(200), times: 150 }))
+
+/**
+ * Kills the leader, and starts it again. The balancer drains it first, because no library can save the HTTP requests of
+ * a killed process. The requests that the other members have forwarded to it are still in flight.
+ */
+const killLeader = Effect.fnUntraced(function*(members: ReadonlyMap<Host, Member>, start: Start) {
+  const { host, member } = yield* findLeader(members)
+  yield* Effect.andThen(member.drain, member.kill)
+  yield* (yield* start(host)).ready
+})
+
 /** Starts a cluster on `library`, with data that `importer` has created. */
 export const make = Effect.fnUntraced(
-  function*({ config, logs, megabytes, work }: Options, importer: Library, library: Library) {
+  function*({ config, logs, megabytes, records, work }: Options, importer: Library, library: Library) {
     const root = yield* temporaryDirectory
     const initial = yield* Effect.forEach(["n1", "n2", "n3"], (id) => makeHost(root, id))
     const spare = yield* makeHost(root, "n4")
     yield* (yield* Links.between([...initial, spare])).slow(1, Number.POSITIVE_INFINITY)
-    let image: Image = { library, node: process.execPath, isEdited: false }
+    let image: Image = { library, node: process.execPath, isEdited: false, isRebundled: false }
     const products = yield* seed({ ...image, library: importer }, root, megabytes, initial)
     const balancer = Balancer.make()
     const crashed = yield* Deferred.make<never, string>()
@@ -122,7 +151,8 @@ export const make = Effect.fnUntraced(
 
     const start = Effect.fnUntraced(function*(host: Host) {
       const journal = join(logs, `${host.id}-${lifetimes.length}.jsonl`)
-      const settings = { ...host, products, config, work, journal, isEdited: image.isEdited }
+      const { isEdited, isRebundled } = image
+      const settings = { ...host, products, records, config, work, journal, isEdited, isRebundled }
       const child = yield* launch(image, settings, logs, crashed)
       lifetimes.push(child.lifetime)
       const member = { ...child, ...yield* balancer.register(host.id, host.port) }
@@ -156,11 +186,14 @@ export const make = Effect.fnUntraced(
     return {
       root,
       products,
+      records,
       members,
       lifetimes,
       cli,
       roll,
       replace,
+      killLeader: killLeader(members, start),
+      newWarnings: Warnings.follow(logs),
       ready,
       send: balancer.send,
       crashed: Deferred.await(crashed)

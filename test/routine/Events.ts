@@ -17,7 +17,9 @@ export const names = [
   "backup",
   "compare",
   "export",
-  "replace"
+  "replace",
+  "rebundle",
+  "kill"
 ] as const
 
 export type Name = typeof names[number]
@@ -78,5 +80,7 @@ export const on = (
   backup: cluster.cli("backup", join(cluster.root, "shop-{time}.backup"), "--keep", "14"),
   compare: cluster.cli("compare"),
   export: exportFile(cluster),
-  replace: cluster.replace
+  replace: cluster.replace,
+  rebundle: cluster.roll({ isRebundled: true }),
+  kill: cluster.killLeader
 })

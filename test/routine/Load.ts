@@ -8,7 +8,9 @@ import type { Cluster } from "./Cluster.ts"
 import { faultsOf, type Row, stallsOf } from "./Report.ts"
 import * as Runs from "./Runs.ts"
 
-const kinds = ["read", "insert", "transaction", "command", "lock", "job", "sqlJob"] as const
+const basicKinds = ["read", "insert", "transaction", "command", "lock", "job", "sqlJob"] as const
+
+const kindsOf = ({ records }: Cluster) => records === 0 ? basicKinds : [...basicKinds, "visit"] as const
 
 export interface Options {
   /** Requests per second. */
@@ -29,11 +31,15 @@ export const idle = Effect.sleep("5 seconds")
 const decodeKeys = Schema.decodeSync(Schema.fromJsonString(Schema.Array(Schema.String)))
 
 /** Compares each member's keys with the acknowledged ones. A failed write may be stored, but only once. */
-const compare = Effect.fnUntraced(function*({ members }: Cluster, acknowledged: ReadonlyArray<string>) {
+const compare = Effect.fnUntraced(function*({ members, records }: Cluster, acknowledged: ReadonlyArray<string>) {
   const [lost, doubled] = [new Set<string>(), new Set<string>()]
   for (const { ready, send } of members.values()) {
     const { body, isOk, member } = yield* Effect.andThen(ready, send("keys"))
     if (!isOk) return yield* Effect.fail(`cannot read the keys on ${member}: ${body}`)
+    const { body: count } = yield* send("count")
+    if (Number(count) !== records) {
+      return yield* Effect.fail(`expected ${records} records on ${member}, but got: ${count}`)
+    }
     const stored = new Set<string>()
     for (const key of decodeKeys(body)) (stored.has(key) ? doubled : stored).add(key)
     for (const key of acknowledged) if (!stored.has(key)) lost.add(key)
@@ -49,6 +55,7 @@ const rowOf = (event: string): Row => ({
   doubled: [],
   atShutdown: [],
   repeated: [],
+  warnings: [],
   peakBytes: 0
 })
 
@@ -75,6 +82,7 @@ const untilQuiet = ({ members }: Cluster, { limitMillis, quietMillis, rate }: Op
 /** Runs the events in order, up to the first whose operation fails. */
 export const during = Effect.fnUntraced(function*(cluster: Cluster, events: ReadonlyArray<Event>, options: Options) {
   const rows = events.map(([name]) => rowOf(name))
+  const kinds = kindsOf(cluster)
   const acknowledged = new Set<string>()
   let [position, sent] = [0, 0]
 
@@ -143,6 +151,7 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
       Effect.catch((error) => Effect.sync(() => row.error = String(error)))
     )
     auditRuns(cluster, rows, row, since)
+    row.warnings.push(...cluster.newWarnings())
     for (const line of [...stallsOf(row), ...faultsOf(row)]) yield* Effect.logWarning(line)
     if (row.error !== undefined) break
   }

@@ -1,5 +1,6 @@
 /** The measurements of each event, as Markdown. */
 import type { Response } from "./Balancer.ts"
+import type { Warning } from "./Warnings.ts"
 
 export interface Request extends Response {
   readonly kind: string
@@ -20,6 +21,8 @@ export interface Row {
   readonly atShutdown: Array<string>
   /** The keys of the jobs and cron occurrences that were first found to have run again after this event. */
   readonly repeated: Array<string>
+  /** The warnings and errors that the members logged. The first row includes those since their start. */
+  readonly warnings: Array<Warning>
   /** The highest PSS of one member's process tree. */
   peakBytes: number
   /** Why the operation failed. */
@@ -42,11 +45,14 @@ const summaryOf = (requests: ReadonlyArray<Request>) => {
     `up to ${longest(requests)}`
 }
 
+/** Removes numbers, including hexadecimal ones such as UUIDs. */
+const withoutNumbers = (text: string) => text.replace(/[\da-f-]{8,}|\d+/g, "")
+
 /** Everything that fails a run. Causes that differ only in their numbers share a line. */
 export const faultsOf = (row: Row): ReadonlyArray<string> =>
   [
     ...row.error === undefined ? [] : [row.error],
-    ...[...Map.groupBy(failedIn(row), ({ body }) => body.replace(/\d+/g, "")).values()]
+    ...[...Map.groupBy(failedIn(row), ({ body }) => withoutNumbers(body)).values()]
       .map((group) => `failed: ${summaryOf(group)}: ${group[0]?.body}`),
     ...row.lost.length === 0 ? [] : [`lost: ${row.lost.join(" ")}`],
     ...row.doubled.length === 0 ? [] : [`doubled: ${row.doubled.join(" ")}`],
@@ -60,6 +66,13 @@ export const stallsOf = ({ event, requests }: Row): ReadonlyArray<string> => {
   return starts.map((start, at) => `${event}: slow: ${summaryOf(slow.slice(start, starts[at + 1]))}`)
 }
 
+/** One line for each kind of warning. A warning fails no run, because some are correct, as after a kill. */
+export const warningsOf = ({ event, warnings }: Row): ReadonlyArray<string> =>
+  [...Map.groupBy(warnings, ({ message }) => withoutNumbers(message)).values()].map((group) => {
+    const members = [...new Set(group.map(({ member }) => member))].sort().join("/")
+    return `${event}: warning: ${group.length} × on ${members}: ${group[0]?.message}`
+  })
+
 export const tableOf = (rows: ReadonlyArray<Row>): string =>
   [
     [
@@ -72,9 +85,10 @@ export const tableOf = (rows: ReadonlyArray<Row>): string =>
       "doubled",
       "jobs at shutdown",
       "repeated jobs",
+      "warnings",
       "peak memory"
     ],
-    ["---", ...Array.from({ length: 9 }, () => "---:")],
+    ["---", ...Array.from({ length: 10 }, () => "---:")],
     ...rows.map((row) => [
       row.event,
       `${(row.millis / 1000).toFixed(1)} s`,
@@ -85,6 +99,7 @@ export const tableOf = (rows: ReadonlyArray<Row>): string =>
       row.doubled.length,
       row.atShutdown.length,
       row.repeated.length,
+      row.warnings.length,
       row.peakBytes === 0 ? "not measured" : `${Math.round(row.peakBytes / 1e6)} MB`
     ])
   ].map((cells) => `| ${cells.join(" | ")} |`).join("\n")

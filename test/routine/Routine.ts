@@ -14,6 +14,19 @@ export interface Options extends Cluster.Options, Load.Options {
   readonly library: Library.Library
 }
 
+/** Imports the records. Each member then takes a snapshot, as it would have if the state had grown over time. */
+const importRecords = Effect.fnUntraced(function*({ cli, members, records, send }: Cluster.Cluster) {
+  yield* send("import", "-").pipe(
+    Effect.filterOrFail(({ isOk }) => isOk, ({ body, member }) => `cannot import the records on ${member}: ${body}`),
+    Effect.repeat({ until: ({ body }) => Number(body) === records })
+  )
+  for (const [{ id }, member] of members) {
+    // The query waits until the member has applied the last batch.
+    yield* member.send("count")
+    yield* cli("snapshot", id)
+  }
+})
+
 /**
  * Returns a ready cluster and its events. With `upgrade`, the cluster starts on the latest release instead of this
  * checkout. With `finalize`, 0.5.0 creates its data, so it starts below the newest feature level.
@@ -26,7 +39,8 @@ export const prepare = Effect.fnUntraced(function*(options: Options) {
   const initial = events.includes("upgrade") ? yield* Library.released : library
   const importer = events.includes("finalize") ? yield* Library.beforeLevel2 : initial
   const cluster = yield* Cluster.make(options, importer, initial)
-  yield* Effect.timeout(Effect.raceFirst(cluster.ready, cluster.crashed), options.limitMillis)
+  const ready = Effect.andThen(cluster.ready, options.records === 0 ? Effect.void : importRecords(cluster))
+  yield* Effect.timeout(Effect.raceFirst(ready, cluster.crashed), options.limitMillis)
   const operations = Events.on(cluster, library, node)
   const order = yield* Random.withSeed(Events.shuffle(events), seed)
   return {

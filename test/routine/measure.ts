@@ -18,17 +18,24 @@ const Positive = Schema.FiniteFromString.check(Schema.isGreaterThan(0))
 const Flags = Schema.Struct({
   seed: Schema.FiniteFromString,
   megabytes: Positive,
+  records: Schema.FiniteFromString.check(Schema.isInt(), Schema.isGreaterThanOrEqualTo(0)),
   rate: Positive,
   events: Schema.Array(Schema.Literals(Events.names))
 })
 
-/** Prints the table, the slow requests and the faults. The exit code is 1 if there is a fault. */
+const defaults = { megabytes: "20", records: "0", rate: "24" }
+
+/** Prints the table, the warnings, the slow requests and the faults. The exit code is 1 if there is a fault. */
 export const measure = (given: Partial<Record<keyof typeof Flags.Type | "json", string>>): void =>
   Effect.gen(function*() {
     const chosen = given.events?.split(",") ?? Events.names
-    const flags = yield* Schema.decodeUnknownEffect(Flags)({ megabytes: "20", rate: "24", ...given, events: chosen })
-    const logs = join(results, "routine", `${flags.megabytes}MB-${flags.seed}`)
-    yield* Console.log(`Seed ${flags.seed}, ${flags.megabytes} MB, ${flags.rate} requests per second. Logs: ${logs}`)
+    const flags = yield* Schema.decodeUnknownEffect(Flags)({ ...defaults, ...given, events: chosen })
+    const { megabytes, rate, records, seed } = flags
+    if (records > 0 && given.json !== undefined) {
+      return yield* Effect.fail("--json stores one table for each database size, so it cannot be used with --records")
+    }
+    const logs = join(results, "routine", `${megabytes}MB-${records}records-${seed}`)
+    yield* Console.log(`Seed ${seed}, ${megabytes} MB, ${records} records, ${rate} requests per second. Logs: ${logs}`)
     const commits = [MeasuredCommit.current()]
     const library = yield* Library.built
     const options = {
@@ -45,9 +52,9 @@ export const measure = (given: Partial<Record<keyof typeof Flags.Type | "json", 
     const rows = yield* Load.during(cluster, [["before", Load.idle], ...events, ["after", Load.idle]], options)
     const faults = rows.flatMap(Report.faultsOf)
     yield* Console.log(`\n${Report.tableOf(rows)}\n`)
-    for (const line of [...rows.flatMap(Report.stallsOf), ...faults]) yield* Console.log(`- ${line}`)
+    const lines = [...rows.flatMap(Report.warningsOf), ...rows.flatMap(Report.stallsOf), ...faults]
+    for (const line of lines) yield* Console.log(`- ${line}`)
     if (given.json !== undefined) {
-      const { megabytes, rate, seed } = flags
       const table = Report.tableOf(rows).split("\n")
       const run: RoutineRun = { commits, seed, rate, cores: availableParallelism(), table }
       const earlier = existsSync(given.json) ? JSON.parse(readFileSync(given.json, "utf8")) : {}

@@ -22,20 +22,23 @@ const optionsOf = (name: string, events: ReadonlyArray<Events.Name>): Routine.Op
   // The jobs of a removed member wait for their leases, and a job's write is slow on a busy machine.
   work: { lease: 20_000, shutdownTimeout: 15_000 },
   megabytes: 1,
+  records: 0,
   rate: 12,
   maxInFlight: 3,
   quietMillis: 500,
   limitMillis: 300_000
 })
 
-/** A deploy includes a rolling restart, and `node` needs another runtime. */
-const names = Events.names.filter((name) => isComplete || (name !== "restart" && name !== "node"))
+/** A deploy includes a rolling restart, `node` needs another runtime, and other tests cover the last two. */
+const onlyInCompleteRun = new Set<Events.Name>(["restart", "node", "rebundle", "kill"])
+
+const names = Events.names.filter((name) => isComplete || !onlyInCompleteRun.has(name))
 
 it.live(
   "no routine operation fails a request, loses or doubles a write, or repeats a job",
   () =>
     Effect.gen(function*() {
-      const options = optionsOf("short", names)
+      const options = { ...optionsOf("short", names), records: isComplete ? 2500 : 0 }
       const { cluster, events } = yield* Routine.prepare(options)
       const rows = yield* Load.during(cluster, events, options)
       yield* Effect.log(`\n${Report.tableOf(rows)}`)
