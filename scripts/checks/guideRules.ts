@@ -27,7 +27,7 @@ export const taskPages: Readonly<Record<string, number>> = {
   testing: 1450,
   bundlers: 700,
   "upgrading-services": 2550,
-  deploy: 850,
+  deploy: 1000,
   operating: 1150,
   security: 750,
   membership: 1000,

@@ -1,7 +1,7 @@
 /**
  * Chooses the integrity check for the database of a snapshot.
  *
- * Comparing indexes with their tables takes over 90% of the full check. A member does that before it completes a
+ * Comparing indexes with their tables takes most of the full check. A member does that before it completes a
  * snapshot, and a checksum protects the result. The pages are still checked, because the member checked its file and
  * not the scrubbed copy.
  */

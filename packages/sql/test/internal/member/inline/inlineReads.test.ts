@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { InlineReads } from "../../../../src/internal/member/inline/inlineReads.ts"
 import { failed, type Verdict } from "../../../../src/internal/sqlite/inline/admission.ts"
 
-/** Repeats a query whose verdict is invalidated at once. Each check takes `millis`. */
+/** Repeats a query whose verdict is invalidated immediately. Each check takes `millis`. */
 const shareOfChecks = (millis: number, verdict: Verdict): number => {
   let [now, checks] = [0, 0]
   const inline: InlineReads = new InlineReads({
