@@ -72,6 +72,8 @@ export interface Explanation {
    * edited handler. Absent if the explanation comes from an older version or from the engine alone.
    */
   readonly holdsReads?: boolean
+  /** For whom a node with edited handlers waits before it serves, if it does. `reasons` includes it. */
+  readonly waiting?: string
   /** A mismatch between members that makes the node reject commands, if there is one. `reasons` includes it. */
   readonly misconfiguration?: string
   /** The other members. Empty unless this node is the leader. */

@@ -49,8 +49,8 @@ const notReadyReason = Effect.fnUntraced(function*(
   if (member.isWitness === true) return undefined
   const applied = PollNodes.appliedBy(status)
   if (applied < target) return `${id} is ${FormatUnits.of(target - applied, "entry", "entries")} behind`
-  const { holdsReads, reasons } = explanation.success
-  return holdsReads === true ? [`${id} is still checking its state`, ...reasons].join("; ") : undefined
+  const { holdsReads, waiting = [] } = explanation.success
+  return holdsReads === true ? [`${id} is still checking its state`].concat(waiting).join(": ") : undefined
 })
 
 /** Why no node has responded. One line, because it is also the progress message. */

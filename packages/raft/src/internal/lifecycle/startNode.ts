@@ -185,6 +185,7 @@ const explanationOf =
       const reasons = [...explanation.reasons, ...raised, ...handshake.warnings, ...applier.warnings]
       const { misconfiguration } = clients.admission.check ?? {}
       const serving = applier.guard.status()
+      const waiting = applier.guard.replay?.peers.warning
       return {
         ...explanation,
         members: explanation.members.map((view) =>
@@ -192,9 +193,10 @@ const explanationOf =
             ? view
             : { ...view, isSnapshotWithheld: isUntrustedFor(applier.guard, current.state, view.id) }
         ),
-        reasons: [...new Set(reasons.concat(misconfiguration ?? []))],
+        reasons: [...new Set(reasons.concat(waiting ?? [], misconfiguration ?? []))],
         blocked: serving.reason ?? null,
         holdsReads: serving.reads === "Hold",
+        ...waiting !== undefined && { waiting },
         ...misconfiguration !== undefined && { misconfiguration }
       }
     })

@@ -40,7 +40,7 @@ export const disagrees = (handlers: Names, index: Index): string =>
 
 export const unchecked = (handlers: Names, since: Index): string =>
   `the code of ${handlers.join(", ")} has changed, and no earlier hash covers its commands from entry ${since} on. ` +
-  "If the edit changes their results, correct the state with a command. `effect-raft alarms clear` clears an alarm"
+  "If the edit changes their results, correct the state with a command"
 
 export const waiting = (handlers: Names, members: Names): string =>
   `the code of ${handlers.join(", ")} has changed, so this node serves nothing until it has caught up and ` +

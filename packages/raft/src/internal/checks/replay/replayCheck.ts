@@ -291,7 +291,10 @@ export class ReplayCheck {
       return Effect.sync(() => this.block(message))
     }
     handlers.trust(unverified)
-    return this.alarm(unverified, Advice.unchecked(unverified, since))
+    return this.alarm(
+      unverified,
+      `${Advice.unchecked(unverified, since)}. \`effect-raft alarms clear\` clears this alarm`
+    )
   }
 
   private accepts(index: Index): boolean {

@@ -24,7 +24,8 @@ const transferChange = (state: State): HealthChange | undefined => {
   if (transfer?.request !== nobody) return undefined
   return {
     message: `${id} is transferring leadership to ${transfer.to}, because ${Explain.whyHandsOver(state)}`,
-    isResolved: false
+    // A leader that is only behind, as after a restart, has no problem left once another member leads.
+    isResolved: !state.isStalled && state.isBlocked !== true
   }
 }
 

@@ -106,6 +106,7 @@ const Explanation: Schema.Codec<Explained, unknown> = Schema.Struct({
   reasons: Schema.Array(Schema.String),
   blocked: Schema.optionalKey(Schema.NullOr(Schema.String)),
   holdsReads: Schema.optionalKey(Schema.Boolean),
+  waiting: Schema.optionalKey(Schema.String),
   misconfiguration: Schema.optionalKey(Schema.String),
   members: Schema.Array(MemberView)
 })
