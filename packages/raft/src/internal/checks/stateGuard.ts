@@ -34,6 +34,8 @@ export interface Options extends Pick<RequiredOptions, "takeSnapshot"> {
   readonly others: Pick<Others, "id" | "leaderLastIndex" | "membership" | "notes" | "record">
   /** The last log index at startup. Some entries up to it were already applied before the restart. */
   readonly lastAtStart: Index
+  /** Whether this node has a leader, and needs no snapshot from it. */
+  readonly receivesEntries?: () => boolean
   /** Wakes the loop. */
   readonly wake: () => void
   /** Undefined if the node runs no typed services of the application. */
@@ -79,7 +81,8 @@ export class StateGuard implements Facts {
       onVerdictRemoved: applier.wake,
       onDiverged: this.onDiverged,
       onPeerDiverged: (id: string) => this.rebuild?.onPeerDiverged(id),
-      isApplying: () => this.halt === undefined && this.fetch?.isActive !== true,
+      isApplying: () =>
+        this.halt === undefined && this.fetch?.isActive !== true && options.receivesEntries?.() === true,
       repairs: rebuild !== undefined,
       isIdleSince: machine.isIdleSince,
       restoresOf: machine.parts?.restoresOf,

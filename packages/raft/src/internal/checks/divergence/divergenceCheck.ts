@@ -435,7 +435,8 @@ export class DivergenceCheck {
     const results = yield* progress.during(after, hashing, () => this.send({ hashing: after }))
     if (generation !== this.generation) return
     const hashes = results.filter((each) => each !== undefined)
-    if (hashes.length > 0) this.reportHash({ after, hashes, took: Math.ceil(meter.millis) })
+    // A report without hashes ends the wait of a member that expects one.
+    this.reportHash({ after, hashes, took: Math.ceil(meter.millis) })
     this.reportToReplay(this.options.id, after, hashes, false)
   })
 

@@ -48,7 +48,7 @@ export interface Options {
   readonly onDifferent: (index: Index) => void
   /**
    * Stops the node if its replay has contradicted its own hash, and returns whether it has. Called when another member
-   * has replayed to the same state, which rules out a nondeterministic handler.
+   * has replayed to the same state, which a random handler would not do.
    */
   readonly blockIfContradicted: () => boolean
 }

@@ -171,6 +171,7 @@ export class ReplayCheck {
     this.pending = this.pending.filter((baseline) => baseline.index > index)
     if (this.comparison !== undefined && this.comparison.index <= index) this.comparison = undefined
     this.captures = []
+    this.contradiction = undefined
     this.covered = { latest: 0, confirmed: 0 }
     this.saved = 0
     this.trace.onRestored()

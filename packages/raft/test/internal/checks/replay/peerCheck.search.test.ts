@@ -147,6 +147,12 @@ describe("three members", () => {
     assert.notMatch(n2.host.warnings, /no majority agrees/)
   })
 
+  test("do not wait for a follower that is cut off from the leader", function*(n1, n2, n3) {
+    yield* Effect.all([n1.stop, settle, n2.charge, settle, n1.start(boxed(0))])
+    yield* Effect.all([n3.network.cut("n2", "n3"), n3.network.cut("n3", "n2"), readyWithin(n1, 10_000)])
+    assert.strictEqual(yield* n1.total, 200)
+  })
+
   test("log no warning when a migration's first member has missed a command", function*(n1, n2) {
     yield* Effect.all([n1.snapshot, n1.stop, settle, n2.charge, n1.start(boxed(0)), readyWithin(n1, 2000)])
     assert.notMatch(n1.host.warnings, /has changed/)
