@@ -6,11 +6,10 @@
  * const inTests = RaftNode.layerMemory([Counter.layer, Sql.service()], { migrate })
  * ```
  *
- * To use another storage or transport, provide it to `Replicated.node` instead.
+ * The options `storage` and `transport` each replace one layer, and keep everything else.
  *
  * @since 0.6.0
  */
-import * as FileStorage from "@effect-raft/storage/FileStorage"
 import type { TcpOptionsError } from "@effect-raft/transport/TcpOptions"
 import type * as Locks from "effect-raft/Locks"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
@@ -21,9 +20,10 @@ import type { Fatal, MembershipError } from "effect-raft/RaftError"
 import type { NodeLayer } from "effect-raft/Replicated"
 import type { ReplicatedCron } from "effect-raft/ReplicatedCron"
 import { logInvalid, NodeLocation } from "effect-raft/shared/NodeSettings"
-import type { Storage, StorageError } from "effect-raft/Storage"
+import { Storage, type StorageError } from "effect-raft/Storage"
 import { Transport, type TransportError } from "effect-raft/Transport"
 import type * as Config from "effect/Config"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { ManagedRuntime } from "effect/ManagedRuntime"
@@ -87,8 +87,23 @@ export interface StartOptions<E = never, R = never> {
 export interface Options<E = never, R = never> extends StartOptions<E, R>, Settings.Options {}
 
 /**
- * A production node, with `FileStorage` and `TcpTransport`. The layer finishes building once the node is ready and has
- * run `migrate`. Until then it logs what it waits for, and the CLI can operate the node.
+ * The options of `layer` that replace its transport or its storage. Their errors and requirements become those of the
+ * node.
+ *
+ * ```ts
+ * RaftNode.layer(services, { directory: "data", storage: (path) => SqliteStorage.layer({ file: `${path}/raft.db` }) })
+ * ```
+ *
+ * @category models
+ * @since 0.8.0
+ */
+export interface Layers<TransportE = never, TransportR = never, StorageE = never, StorageR = never>
+  extends Settings.Layers<TransportE, TransportR, StorageE, StorageR>
+{}
+
+/**
+ * A production node, by default with `FileStorage` and `TcpTransport`. The layer finishes building once the node is
+ * ready and has run `migrate`. Until then it logs what it waits for, and the CLI can operate the node.
  *
  * | variables | a node with an empty directory |
  * | --- | --- |
@@ -103,32 +118,45 @@ export interface Options<E = never, R = never> extends StartOptions<E, R>, Setti
  * @category layers
  * @since 0.6.0
  */
-export const layer = <const Selves extends ReadonlyArray<unknown>, E = never, R = never>(
+export const layer = <
+  const Selves extends ReadonlyArray<unknown>,
+  E = never,
+  R = never,
+  TransportE = never,
+  TransportR = never,
+  StorageE = never,
+  StorageR = never
+>(
   services: Services<Selves>,
-  options: Options<E, R>
+  options: Options<E, R> & Layers<TransportE, TransportR, StorageE, StorageR>
 ): Layer.Layer<
   Provided<Selves[number] | ReplicatedCron>,
-  E | StartError | Config.ConfigError | RaftConfig.ConfigError | TcpOptionsError,
-  Exclude<Exclude<R, Scope>, Provided<Selves[number] | ReplicatedCron>>
+  E | StartError | Config.ConfigError | RaftConfig.ConfigError | TcpOptionsError | NoInfer<TransportE | StorageE>,
+  Exclude<Exclude<R, Scope>, Provided<Selves[number] | ReplicatedCron>> | NoInfer<TransportR | StorageR>
 > =>
   Layer.unwrap(Effect.gen(function*() {
     const config = yield* Effect.tapError(RaftConfig.makeConfig(yield* RaftConfig.RaftConfig), logInvalid)
     const { address, directory, node, peers, transport } = yield* Effect.tapError(Settings.read(options), logInvalid)
-    const { database, log } = yield* DataDirectory.layoutOf(directory)
-    const identity = peers && (yield* Effect.provideService(VolumeIdentity.of(log, node, peers), Transport, transport))
-    const started = Startup.nodeOf<Selves>(services, { ...node, ...identity }, database).pipe(
-      Layer.provide([
-        FileStorage.layer({ directory: log }),
-        Layer.succeed(Transport, transport),
-        Layer.succeed(NodeLocation, { address, directory: resolve(directory) }),
-        Layer.succeed(RaftConfig.RaftConfig, config)
-      ])
-    )
-    return Startup.whenReady<Selves[number] | ReplicatedCron, StartError, never, E, R>(
-      started,
-      options.migrate,
-      SoleMember.moveTo(address)
-    )
+    const { database, log, storage } = yield* DataDirectory.layoutOf(directory, options.storage)
+    return Layer.flatMap(transport, (network) =>
+      Layer.unwrap(Effect.gen(function*() {
+        const identity = peers && (yield* Effect.provideContext(VolumeIdentity.of(log, node, peers), network))
+        return Startup.layer<Selves, E, R, StorageError | StorageE, StorageR>(services, {
+          node: { ...node, ...identity },
+          database,
+          migrate: options.migrate,
+          onReady: address === undefined ? undefined : SoleMember.moveTo(address),
+          layers: Layer.mergeAll(
+            storage,
+            Layer.succeedContext(network),
+            Layer.succeed(NodeLocation, {
+              address: address ?? "its transport's address",
+              directory: resolve(directory)
+            }),
+            Layer.succeed(RaftConfig.RaftConfig, config)
+          )
+        })
+      })))
   }))
 
 /**
@@ -147,11 +175,8 @@ export const layerMemory = <const Selves extends ReadonlyArray<unknown>, E = nev
   Exclude<Exclude<R, Scope>, Provided<Selves[number] | ReplicatedCron>>
 > => {
   const network = Layer.fresh(Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer()))
-  const node = Startup.nodeOf<Selves>(services, SoleMember.at("n1"), ":memory:")
-  return Startup.whenReady<Selves[number] | ReplicatedCron, StartError, never, E, R>(
-    Layer.provide(node, [MemoryStorage.layer, network]),
-    migrate
-  )
+  const layers = Layer.merge(MemoryStorage.layer, network)
+  return Startup.layer<Selves, E, R, never, never>(services, { node: SoleMember.at("n1"), layers, migrate })
 }
 
 /**
@@ -174,10 +199,11 @@ export const layerSimulated =
     E | StartError,
     Storage | Transport | Exclude<Exclude<R, Scope>, Provided<Selves[number] | ReplicatedCron>>
   > =>
-    Startup.whenReady<Selves[number] | ReplicatedCron, StartError, Storage | Transport, E, R>(
-      Startup.nodeOf<Selves>(services, options, ":memory:"),
+    Startup.layer<Selves, E, R, never, Storage | Transport>(services, {
+      node: options,
+      layers: Layer.effectContext(Effect.map(Effect.context<Storage | Transport>(), Context.pick(Storage, Transport))),
       migrate
-    )
+    })
 
 /**
  * Like `ManagedRuntime.make`, for a module that Vite, Next.js or another server evaluates more than once. The process

@@ -1,13 +1,15 @@
 /** Combines the options of a production node with the environment, and rejects unsafe combinations. */
-import * as Address from "@effect-raft/transport/Address"
 import * as TcpOptions from "@effect-raft/transport/TcpOptions"
-import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import type { Membership } from "effect-raft/engine"
 import * as Environment from "effect-raft/Environment"
 import type * as Raft from "effect-raft/Raft"
 import { members as memberList, optional, readGiven, reject } from "effect-raft/shared/NodeSettings"
+import type { Storage } from "effect-raft/Storage"
+import type { Transport } from "effect-raft/Transport"
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Network from "./network.ts"
 import * as SoleMember from "./soleMember.ts"
 
 export interface Options extends Pick<Raft.Options, "cluster" | "attributes" | "allowsRemoteChanges"> {
@@ -27,50 +29,64 @@ export interface Options extends Pick<Raft.Options, "cluster" | "attributes" | "
   readonly exitOnFatal?: boolean | undefined
 }
 
+export interface Layers<TransportE = never, TransportR = never, StorageE = never, StorageR = never> {
+  /**
+   * Replaces `TcpTransport`, together with `listen`, `allowsInsecure` and the `RAFT_TCP_*` variables. **The layer must
+   * authenticate its peers itself**: whoever can connect through it can read and change all data.
+   */
+  readonly transport?: Layer.Layer<Transport, TransportE, TransportR> | undefined
+  /**
+   * Replaces `FileStorage`. A function receives the data directory, so that `RAFT_DIRECTORY` applies to the log too.
+   * The SQL database stays in that directory.
+   */
+  readonly storage?:
+    | Layer.Layer<Storage, StorageE, StorageR>
+    | ((directory: string) => Layer.Layer<Storage, StorageE, StorageR>)
+    | undefined
+}
+
 const settings = {
   directory: optional("directory", Environment.text),
   peers: optional("peers", memberList),
   allowsInsecure: optional("allowsInsecure", Environment.boolean)
 }
 
-const rejectExposed = (tcp: TcpOptions.TcpOptions, id: string | undefined, allowsInsecure = false) => {
-  const location = Address.locate(tcp.listen)
-  if (location === undefined || Address.isLocal(location)) return Effect.void
-  if (!allowsInsecure && !TcpOptions.isGuarded(tcp)) {
-    return reject(
-      `any process that reaches ${tcp.listen} could act as a node: require a secret (RAFT_TCP_SECRET) or mutual TLS, ` +
-        "or set RAFT_ALLOWS_INSECURE=true on a trusted network"
-    )
+export const read = Effect.fnUntraced(
+  function*<E = never, R = never>(options: Options & Layers<E, R, unknown, unknown>) {
+    yield* Environment.check(["RAFT"], Object.keys(settings), true)
+    const given = { ...yield* readGiven, ...yield* Config.all(settings) }
+    const { allowsInsecure = options.allowsInsecure, id = options.id, members = options.members, peers } = given
+    const directory = given.directory ??
+      (typeof options.directory === "string" ? options.directory : yield* options.directory)
+    if (directory === "") return yield* reject("directory is empty: set it to this node's data directory")
+    if (given.directory !== undefined && given.directory !== options.directory && Layer.isLayer(options.storage)) {
+      return yield* reject(
+        "RAFT_DIRECTORY cannot move the layer in the `storage` option: remove the variable, or pass a function, " +
+          "as in `storage: (directory) => …`"
+      )
+    }
+    if (members && peers) return yield* reject("both RAFT_MEMBERS and RAFT_PEERS are set: remove one of them")
+    const listed = members ?? peers
+    const self = listed?.find((each) => each.id === id)
+    if (listed !== undefined && self === undefined) {
+      const ids = listed.map((each) => each.id).join(", ")
+      return yield* reject(
+        `RAFT_ID is ${id ?? "missing"}, but must be one of ${ids}. To join a cluster, omit that list`
+      )
+    }
+    const network = { id, listed: self?.address, listen: options.listen, allowsInsecure }
+    const { address, transport }: Network.Network<E, R> = options.transport === undefined
+      ? yield* Network.overTcp(network)
+      : yield* Network.over(options.transport, network)
+    const node: Raft.Options = {
+      ...id === undefined
+        ? SoleMember.at(address ?? TcpOptions.defaults.listen)
+        : { id, bootstrap: members && { members } },
+      cluster: given.cluster ?? options.cluster,
+      attributes: { ...options.attributes, ...given.attributes },
+      allowsRemoteChanges: given.allowsRemoteChanges ?? options.allowsRemoteChanges,
+      exitOnFatal: given.exitOnFatal ?? given.endsProcess ?? options.exitOnFatal ?? true
+    }
+    return { address, directory, node, peers, transport }
   }
-  // Without an ID, each replica would create its own cluster, and so would a member that has lost its directory.
-  return id !== undefined ? Effect.void : reject(
-    `RAFT_ID is missing, but is required to listen on ${tcp.listen}. A node that has run without it is n1. ` +
-      "A new cluster also needs RAFT_MEMBERS"
-  )
-}
-
-export const read = Effect.fnUntraced(function*(options: Options) {
-  yield* Environment.check(["RAFT"], Object.keys(settings), true)
-  const given = { ...yield* readGiven, ...yield* Config.all(settings) }
-  const { allowsInsecure = options.allowsInsecure, id = options.id, members = options.members, peers } = given
-  const directory = given.directory ??
-    (typeof options.directory === "string" ? options.directory : yield* options.directory)
-  if (directory === "") return yield* reject("directory is empty: set it to this node's data directory")
-  if (members && peers) return yield* reject("both RAFT_MEMBERS and RAFT_PEERS are set: remove one of them")
-  const listed = members ?? peers
-  const self = listed?.find((each) => each.id === id)
-  if (listed !== undefined && self === undefined) {
-    const ids = listed.map((each) => each.id).join(", ")
-    return yield* reject(`RAFT_ID is ${id ?? "missing"}, but must be one of ${ids}. To join a cluster, omit that list`)
-  }
-  const { options: tcp, transport } = yield* TcpTransport.makeConfig(options.listen ?? self?.address)
-  yield* rejectExposed(tcp, id, allowsInsecure)
-  const node: Raft.Options = {
-    ...id === undefined ? SoleMember.at(tcp.listen) : { id, bootstrap: members && { members } },
-    cluster: given.cluster ?? options.cluster,
-    attributes: { ...options.attributes, ...given.attributes },
-    allowsRemoteChanges: given.allowsRemoteChanges ?? options.allowsRemoteChanges,
-    exitOnFatal: given.exitOnFatal ?? given.endsProcess ?? options.exitOnFatal ?? true
-  }
-  return { address: self?.address ?? tcp.listen, directory, node, peers, transport }
-})
+)

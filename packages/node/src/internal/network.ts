@@ -1,0 +1,61 @@
+/** A production node's transport: TCP with its settings, or the application's layer without them. */
+import * as Address from "@effect-raft/transport/Address"
+import * as TcpOptions from "@effect-raft/transport/TcpOptions"
+import * as TcpTransport from "@effect-raft/transport/TcpTransport"
+import { reject } from "effect-raft/shared/NodeSettings"
+import { Transport } from "effect-raft/Transport"
+import * as ConfigProvider from "effect/ConfigProvider"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+
+export interface Options {
+  readonly id: string | undefined
+  /** This node's address in the list of members. */
+  readonly listed: string | undefined
+  readonly listen: string | undefined
+  readonly allowsInsecure: boolean | undefined
+}
+
+export interface Network<E, R> {
+  readonly transport: Layer.Layer<Transport, E, R>
+  /** Where other nodes reach this one. Undefined if only the application's transport knows that. */
+  readonly address: string | undefined
+}
+
+const rejectExposed = (tcp: TcpOptions.TcpOptions, { allowsInsecure = false, id }: Options) => {
+  const location = Address.locate(tcp.listen)
+  if (location === undefined || Address.isLocal(location)) return Effect.void
+  if (!allowsInsecure && !TcpOptions.isGuarded(tcp)) {
+    return reject(
+      `any process that reaches ${tcp.listen} could act as a node: require a secret (RAFT_TCP_SECRET) or mutual TLS, ` +
+        "or set RAFT_ALLOWS_INSECURE=true on a trusted network"
+    )
+  }
+  // Without an ID, each replica would create its own cluster, and so would a member that has lost its directory.
+  return id !== undefined ? Effect.void : reject(
+    `RAFT_ID is missing, but is required to listen on ${tcp.listen}. A node that has run without it is n1. ` +
+      "A new cluster also needs RAFT_MEMBERS"
+  )
+}
+
+export const overTcp = Effect.fnUntraced(function*(options: Options) {
+  const { options: tcp, transport } = yield* TcpTransport.makeConfig(options.listen ?? options.listed)
+  yield* rejectExposed(tcp, options)
+  return { transport: Layer.succeed(Transport, transport), address: options.listed ?? tcp.listen }
+})
+
+/** The variables only cause a warning, because the application's layer may wrap `TcpTransport.layerConfig`. */
+export const over = Effect.fnUntraced(function*<E, R>(transport: Layer.Layer<Transport, E, R>, options: Options) {
+  const duty = "That layer is responsible for listening, authentication and encryption"
+  if (options.listen !== undefined || options.allowsInsecure !== undefined) {
+    const name = options.listen === undefined ? "`allowsInsecure` (RAFT_ALLOWS_INSECURE)" : "`listen`"
+    return yield* reject(`${name} configures TCP, which the \`transport\` option replaces: remove it. ${duty}`)
+  }
+  const provider = yield* ConfigProvider.ConfigProvider
+  if ((yield* Effect.orElseSucceed(provider.load(["RAFT", "TCP"]), () => undefined)) !== undefined) {
+    yield* Effect.logWarning(
+      `the RAFT_TCP_* variables have no effect, unless the layer in the \`transport\` option reads them. ${duty}`
+    )
+  }
+  return { transport, address: options.listed }
+})
