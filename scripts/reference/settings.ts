@@ -49,7 +49,11 @@ export const settingTables = (): Tables => {
     !setByNode.some((each) => each === name)
   )
   const config = [...engine, ...read("raft/src/RaftConfig")]
-  const node = [...read("node/src/internal/settings"), ...read("node/src/RaftNode", "StartOptions")]
+  const node = [
+    ...read("node/src/internal/settings"),
+    ...read("node/src/internal/settings", "Layers"),
+    ...read("node/src/RaftNode", "StartOptions")
+  ]
   const clients = "raft/src/internal/hosting/clientLayers"
   const sqlInternals = [
     "client/connection/sqlClient",

@@ -1,10 +1,11 @@
 /** The settings of a production node. Reading them opens no port. */
 import { assert, it } from "@effect/vitest"
-import { ConfigProvider, Effect } from "effect"
+import { ConfigProvider, Effect, Layer, Logger } from "effect"
+import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { inspect, parseEnv } from "node:util"
 import * as Settings from "../../src/internal/settings.ts"
 
-const read = (env: Record<string, string | undefined>, options: Partial<Settings.Options> = {}) =>
+const read = (env: Record<string, string | undefined>, options: Partial<Settings.Options> & Settings.Layers = {}) =>
   Effect.provide(
     Settings.read({ directory: "data", ...options }),
     ConfigProvider.layer(ConfigProvider.fromEnvRecord(env))
@@ -97,3 +98,29 @@ it.effect.each([
       assert.notMatch(error.message + inspect(error), /q3Zk|7yRc/i)
     }
   }))
+
+const transport = Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())
+
+it.effect.each([
+  { env: {}, options: { transport, listen: "127.0.0.1:1" }, error: "`listen` configures TCP" },
+  { env: { RAFT_ALLOWS_INSECURE: "true" }, options: { transport }, error: "responsible for listening, authentication" },
+  { env: { RAFT_DIRECTORY: "other" }, options: { storage: MemoryStorage.layer }, error: "pass a function" }
+])(
+  "rejects a setting of a replaced layer: $error",
+  ({ env, error, options }) =>
+    Effect.map(Effect.flip(read(env, options)), ({ message }) => assert.include(message, error))
+)
+
+it.effect.each([{ env: {}, warnings: 0 }, { env: secret, warnings: 1 }])(
+  "takes any address with another transport, and warns $warnings times about $env",
+  ({ env, warnings }) =>
+    Effect.gen(function*() {
+      const lines: Array<string> = []
+      const { address } = yield* Effect.provide(
+        read({ ...env, RAFT_ID: "a", RAFT_MEMBERS: "a=wss://a.invalid/raft" }, { transport }),
+        Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+      )
+      assert.strictEqual(address, "wss://a.invalid/raft")
+      assert.lengthOf(lines.filter((line) => line.includes("RAFT_TCP_* variables have no effect")), warnings)
+    })
+)
