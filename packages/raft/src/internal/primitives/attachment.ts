@@ -14,12 +14,18 @@ export interface Attachment<A> {
   readonly find: (object: object) => A | undefined
 }
 
+const unusedKey = Symbol()
+
+/** Whether a property is only a placeholder. A service from `Layer.mock` returns one for every key that it lacks. */
+export const isPlaceholder = (object: object, key: PropertyKey): boolean =>
+  !Object.hasOwn(object, key) && Reflect.get(object, unusedKey) !== undefined
+
 /** For values with which any copy can call a running node. A release that changes such a type must change the name. */
 export const shared = <A>(name: string): Attachment<A> => {
   const key = Symbol.for(`effect-raft/${name}`)
   return {
     attach: (object, value) => Object.assign(object, { [key]: value }),
-    find: (object): A | undefined => Reflect.get(object, key)
+    find: (object): A | undefined => isPlaceholder(object, key) ? undefined : Reflect.get(object, key)
   }
 }
 
