@@ -23,8 +23,8 @@ export const read = <A>({ decode, nameOf }: Stored<A>, job: string, options?: Re
 export const write = <A>({ encode, nameOf }: Stored<A>, job: string, value: A) =>
   ReplicatedCron.use((jobs) => jobs.Register({ name: nameOf(job), schedule: encode(value), since: 0 }))
 
-export const until = (name: string, holds: (status: CronState.Status) => boolean) =>
-  Replicated.watch(ReplicatedCron, "Status", { name }).pipe(Stream.filter(holds), Stream.runHead)
+export const until = (name: string, holds: (status: CronState.Status) => boolean, options?: ReadOptions) =>
+  Replicated.watch(ReplicatedCron, "Status", { name }, options).pipe(Stream.filter(holds), Stream.runHead)
 
 /** Retries every second until the node stops. Warns at the third failure, and then after every 60 more. */
 export const persistently = <A, R>(name: string, request: Effect.Effect<A, Replicated.RequestError, R>) =>

@@ -1,6 +1,7 @@
 /** What an operator sees of the cron jobs, and the retry of a failed occurrence. */
 import * as Effect from "effect/Effect"
-import { read, write } from "./cronClient.ts"
+import * as Equal from "effect/Equal"
+import { read, until, write } from "./cronClient.ts"
 import { idOf } from "./cronOccurrences.ts"
 import * as CronRecord from "./cronRecord.ts"
 import { ReplicatedCron } from "./cronService.ts"
@@ -34,6 +35,15 @@ export const describe = Effect.fnUntraced(function*(name: string) {
     failures: failed.map(({ at, failedAt, why }) => ({ id: idOf(at), failedAt, why }))
   }
   return job
+})
+
+/** Returns `changed`, which waits until the state behind `describe` differs from the current one. */
+export const nextChange = Effect.fnUntraced(function*(job: string) {
+  const service = yield* ReplicatedCron
+  const names = [job, CronRecord.record.nameOf(job), CronRecord.requests.nameOf(job)]
+  const seen = yield* Effect.forEach(names, (name) => service.Status({ name }, stale))
+  const changes = names.map((name, index) => until(name, (status) => !Equal.equals(status, seen[index]), stale))
+  return { changed: Effect.ignore(Effect.raceAllFirst(changes)) }
 })
 
 export const jobs = ReplicatedCron.use((service) =>

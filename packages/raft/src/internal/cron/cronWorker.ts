@@ -9,6 +9,7 @@ import * as Handler from "../work/handler.ts"
 import * as Isolation from "../work/isolation.ts"
 import { type Gate, graceful } from "../work/shutdown.ts"
 import { persistently, read, until } from "./cronClient.ts"
+import { clockTolerance, sleepUntil } from "./cronClock.ts"
 import * as CronMetrics from "./cronMetrics.ts"
 import { idOf, keyOf, select } from "./cronOccurrences.ts"
 import * as CronRecord from "./cronRecord.ts"
@@ -22,15 +23,6 @@ interface Options<E, R> extends Handler.WorkOptions, Pick<Job<E, R>, "cron" | "n
   readonly retry?: Schedule.Schedule<unknown, Cause.Cause<E>> | undefined
   readonly lease?: Duration.Input | undefined
 }
-
-/** How often a waiting job reads the clock, which may be adjusted, and the skew that it reports. In milliseconds. */
-const clockTolerance = 60_000
-
-const sleepUntil = Effect.fnUntraced(function*(time: number) {
-  for (let now = yield* Clock.currentTimeMillis; now < time; now = yield* Clock.currentTimeMillis) {
-    yield* Effect.sleep(Math.min(clockTolerance, time - now))
-  }
-})
 
 interface Next extends Due {
   /** Whether the claim was held before. A suspect's holder has died or lost its lease; see `Isolation`. */

@@ -1,0 +1,23 @@
+/** How a cron job waits for a time of day. */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+
+/** How often a waiting job reads the clock, which may be adjusted, and the skew that it reports. In milliseconds. */
+export const clockTolerance = 60_000
+
+/**
+ * Whether the clock is Effect's `TestClock`, whose timers follow its time of day. A clock derived from it, by spread or
+ * inheritance, does not count, because it may have a time of day of its own.
+ */
+export const hasTestClock = Effect.map(
+  Clock.Clock,
+  (clock) => Object.hasOwn(clock, "withLive") && Object.getPrototypeOf(clock) !== Object.prototype
+)
+
+/** A real timer ignores clock adjustments and stops while the machine is suspended, so a long sleep could end late. */
+export const sleepUntil = Effect.fnUntraced(function*(time: number) {
+  const maxSleep = (yield* hasTestClock) ? Infinity : clockTolerance
+  for (let now = yield* Clock.currentTimeMillis; now < time; now = yield* Clock.currentTimeMillis) {
+    yield* Effect.sleep(Math.min(maxSleep, time - now))
+  }
+})
