@@ -11,6 +11,7 @@ import { Database } from "../../sqlite/database/database.ts"
 import { targetOf } from "../../sqlite/database/fileStore.ts"
 import { MemoryStore } from "../../sqlite/database/memoryStore.ts"
 import { version } from "../../sqlite/versions/runtime.ts"
+import * as Serialization from "../../sqlite/versions/serialization.ts"
 import type { Backend } from "../../statements/backend.ts"
 import type { Request } from "../../statements/protocol/statement.ts"
 import { inThread } from "../../workers/calls.ts"
@@ -32,6 +33,12 @@ const openCopy = (bytes: Uint8Array) => (): DatabaseSync => {
   return database
 }
 
+/** A view that rejects each query with `SQLITE_ERROR`. A defect would reach the client as a retryable error. */
+const rejectingView = (message: string) => {
+  const outcome = { rejection: { errcode: 1, message } }
+  return { read: () => Effect.succeed(outcome), chunk: () => Effect.succeed({ outcome, isLast: true }) }
+}
+
 const openInMemory = Effect.fnUntraced(function*(sqlite: string): Effect.fn.Return<Replica, never, Scope> {
   const clock = yield* Clock.Clock
   const call = inThread(
@@ -40,7 +47,10 @@ const openInMemory = Effect.fnUntraced(function*(sqlite: string): Effect.fn.Retu
       (database) => Effect.sync(() => database.close())
     )
   )
+  const unsupported = Serialization.whyUnsupported()
+  if (unsupported !== undefined) yield* Effect.logWarning(unsupported)
   const view = Effect.gen(function*() {
+    if (unsupported !== undefined) return rejectingView(unsupported)
     const bytes = yield* call("serialize")
     const queries = yield* Effect.acquireRelease(
       Effect.sync(() => new ReadConnections(openCopy(bytes))),

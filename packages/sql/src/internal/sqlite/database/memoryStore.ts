@@ -1,6 +1,7 @@
 /** An in-memory `Store`. */
 import { DatabaseSync } from "node:sqlite"
 import { closing } from "../files/briefAccess.ts"
+import * as Serialization from "../versions/serialization.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 
 /**
@@ -34,6 +35,7 @@ export class MemoryStore implements Store {
   assertInPlace(): void {}
 
   replacement(): Replacement {
+    Serialization.assertSupported()
     const chunks: Array<Uint8Array> = []
     return {
       write: (chunk) => void chunks.push(chunk.slice()),
@@ -44,6 +46,7 @@ export class MemoryStore implements Store {
   }
 
   compact(database: DatabaseSync): void {
+    Serialization.assertSupported()
     // Vacuum into a `memdb` database, which both connections can open. It is freed when `copy` closes.
     const name = "file:/effect-raft-vacuum?vfs=memdb"
     closing(new DatabaseSync(name), (copy) => {

@@ -6,6 +6,7 @@ import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files
 import { isAdopted } from "../files/inspectFile.ts"
 import type { Category } from "../files/setAside.ts"
 import { type Frames, truncateWal } from "../files/wal.ts"
+import * as Serialization from "../versions/serialization.ts"
 import { allNames } from "./catalog.ts"
 import { Executor } from "./executor.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
@@ -143,6 +144,7 @@ export class StoredDatabase {
 
   /** The current state as the bytes of a file. A large file needs `sqlite/files/snapshotReader.ts` instead. */
   serialize(): Uint8Array {
+    Serialization.assertSupported()
     this.executor.rollBack()
     return this.database.serialize()
   }
