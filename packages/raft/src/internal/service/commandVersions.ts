@@ -89,7 +89,8 @@ export const hosted = (
     const { name = tag, operation } = byTag.get(tag) ?? {}
     if (operation === undefined || name === tag) {
       throw new TypeError(
-        `\`previous\` lists ${described.id}.${tag}, which must be a command with a \`version\` above 1`
+        `\`previous\` lists ${described.id}.${tag}, which must be a command with a \`version\` above 1. ` +
+          "Set `version: 2` in its `Replicated.command`, or remove it from `previous`"
       )
     }
     const { handler, payload } = typeof given === "function" ? { handler: given, payload: operation.payload } : given

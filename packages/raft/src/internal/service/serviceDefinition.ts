@@ -267,19 +267,21 @@ export type Handlers<D extends Definition> =
  */
 export type ClusterTime = number & { readonly "no date"?: never }
 
-type Outcome<D extends Definition, T extends keyof D["commands"]> = readonly [
-  state: D["state"]["Type"],
-  reply: ReplyOf<D["commands"][T]>
-]
+/** The compiler prints an alias with all its arguments, but a property's type as it is. Errors thus show the tuple. */
+interface CommandSignature<State, Payload, Reply, Error, AnyResult extends boolean> {
+  readonly handler: (state: State, payload: Payload, at: LogPosition, now: ClusterTime) =>
+    | readonly [state: State, reply: Reply]
+    | Result.Result<AnyResult extends true ? readonly [state: State, reply: Reply] : never, Error>
+}
 
-type CommandFunction<D extends Definition, T extends keyof D["commands"], AnyResult extends boolean = true> = (
-  state: D["state"]["Type"],
-  payload: PayloadOf<D["commands"][T]>,
-  at: LogPosition,
-  now: ClusterTime
-) =>
-  | Outcome<D, T>
-  | Result.Result<AnyResult extends true ? Outcome<D, T> : never, ErrorOf<D["commands"][T]>>
+type CommandFunction<D extends Definition, T extends keyof D["commands"], AnyResult extends boolean = true> =
+  CommandSignature<
+    D["state"]["Type"],
+    PayloadOf<D["commands"][T]>,
+    ReplyOf<D["commands"][T]>,
+    ErrorOf<D["commands"][T]>,
+    AnyResult
+  >["handler"]
 
 /**
  * The handlers that `toLayer` accepts: `Handlers`, extended with the cluster time and declared errors.
@@ -308,7 +310,8 @@ export type Functions<D extends Definition, AnyResult extends boolean = false> =
 
 /**
  * The `previous` option of `toLayer`: for a command with a `version`, the handler of the version before it. Calls use
- * that handler until all members have the new version, and again during a rollback.
+ * that handler until all members have the new version, and again during a rollback. `toLayer` throws a `TypeError` if
+ * the command has no `version` above 1.
  *
  * If the payload changed too, pass `{ payload, handler }`. `payload` is the old schema with a transformation to the new
  * payload type, which `handler` receives.
@@ -388,12 +391,13 @@ export interface LayerOptions<State> {
 }
 
 /**
- * A function that creates the layer of a node running the service.
+ * A function that creates the layer of a node running the service. It is not a `Layer` itself, so pass it to
+ * `RaftNode.layer`. `_Hint` only puts that advice into the compiler's messages.
  *
  * @category models
  * @since 0.1.0
  */
-export interface NodeLayer<Self> {
+export interface NodeLayer<Self, _Hint = "not a Layer: pass it to RaftNode.layer([...])"> {
   (
     options: Raft.Options
   ): Layer.Layer<Self | Raft.Raft, StorageError | TransportError | MembershipError, Storage | Transport>
