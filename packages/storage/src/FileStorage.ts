@@ -24,6 +24,7 @@ import * as DirectoryStorage from "./internal/directoryStorage.ts"
 import { failed } from "./internal/disk/file.ts"
 import type * as FsyncPolicy from "./internal/wal/fsyncPolicy.ts"
 import type * as WriteAheadLog from "./internal/wal/writeAheadLog.ts"
+import * as OtherLogs from "./shared/OtherLogs.ts"
 
 /**
  * Options for a storage in a directory.
@@ -146,7 +147,14 @@ const check = (options: Options): Effect.Effect<WriteAheadLog.Options, StorageEr
  * @since 0.1.0
  */
 export const make = (options: Options): Effect.Effect<Storage["Service"], StorageError, Scope.Scope> =>
-  Effect.flatMap(check(options), DirectoryStorage.make)
+  Effect.flatMap(
+    check(options),
+    (settings) =>
+      Effect.map(
+        DirectoryStorage.make(settings),
+        (storage) => OtherLogs.guardBackend(storage, { storage: "FileStorage", path: settings.directory })
+      )
+  )
 
 /**
  * A layer that provides `Storage` in a directory.

@@ -6,6 +6,7 @@
  * it belongs to none.
  */
 import * as NewFile from "@effect-raft/storage/NewFile"
+import * as OtherLogs from "@effect-raft/storage/shared/OtherLogs"
 import type { Named } from "effect-raft/MemberList"
 import * as Operator from "effect-raft/Operator"
 import type * as Raft from "effect-raft/Raft"
@@ -15,7 +16,7 @@ import * as Schema from "effect/Schema"
 import { randomBytes } from "node:crypto"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { attempt, hasLog } from "./dataDirectory.ts"
+import { attempt, type LogLocation } from "./dataDirectory.ts"
 import * as WaitLog from "./waitLog.ts"
 
 const Member = Schema.Struct({ id: Schema.String, address: Schema.String })
@@ -23,9 +24,6 @@ const Identity = Schema.fromJsonString(Schema.Struct({
   id: Schema.String,
   bootstrap: Schema.optionalKey(Schema.Struct({ members: Schema.Array(Member) }))
 }))
-
-/** The name of the host that generated this ID. */
-const hostOf = (id: string): string => id.replace(/-[0-9a-f]{8}$/, "")
 
 const statusAt = (address: string, cluster: string | undefined) =>
   Operator.connect({ members: [{ address }], cluster, responseTimeout: 2000 }).pipe(
@@ -52,27 +50,29 @@ const discover = (self: Named, others: ReadonlyArray<Named>, cluster: string | u
   return WaitLog.during(poll, self.id, why)
 }
 
-/** Reads or creates the identity. It is stored in the log's directory, so that both are lost together. */
+/** Reads or creates the identity. It is stored on the log's volume, so that both are lost together. */
 export const of = Effect.fnUntraced(function*(
-  log: string,
+  { directory, isVolatile, path: log }: LogLocation,
   { cluster, id: name }: Raft.Options,
   [first, ...others]: ReadonlyArray<Named>
 ) {
   const file = join(log, "identity.json")
   if (!existsSync(file)) {
     // This log was restored, or created with `RAFT_MEMBERS`.
-    if (yield* hasLog(log)) return { id: name }
+    if (OtherLogs.existIn(directory, name)) return { id: name }
     const suffix = randomBytes(4).toString("hex")
     const id = `${name}-${suffix}`
     const members = first?.id === name ? yield* discover({ ...first, id }, others, cluster) : undefined
+    const created: typeof Identity.Type = { id, ...members && { bootstrap: { members } } }
+    if (isVolatile) return created
     const draft = `${file}.${suffix}.draft`
-    const text = JSON.stringify({ id, bootstrap: members && { members } })
+    const text = JSON.stringify(created)
     yield* NewFile.makeDirectory(log)
     yield* attempt("write", draft, () => writeFileSync(draft, text, { mode: 0o600 }))
     yield* NewFile.publish(draft, file)
   }
   const identity = yield* attempt("read", file, () => Schema.decodeSync(Identity)(readFileSync(file, "utf8")))
-  const owner = hostOf(identity.id)
+  const owner = OtherLogs.hostOf(identity.id)
   if (name === owner || name === identity.id) return identity
   // On a clone, this host would vote as a second copy of the member.
   return yield* new StorageError({

@@ -10,7 +10,10 @@ const peers = ["n1", "n2", "n3"].map(TestNodes.member)
 
 /** The addresses of the cluster that n1 would create. */
 const initialMembers = ({ network }: TestNodes.TestNodes) =>
-  Effect.flatMap(temporaryDirectory, (directory) => VolumeIdentity.of(directory, { id: "n1" }, peers)).pipe(
+  Effect.flatMap(
+    temporaryDirectory,
+    (directory) => VolumeIdentity.of({ directory, path: directory, isVolatile: false }, { id: "n1" }, peers)
+  ).pipe(
     Effect.map((identity) =>
       "bootstrap" in identity ? identity.bootstrap?.members.map(({ address }) => address) : undefined
     ),

@@ -14,7 +14,11 @@ export const alarmCases = <E>(makeDisk: MakeDisk<E>) =>
           yield* withStorage(layer, ({ keepAlarms, write: save }) =>
             Effect.gen(function*() {
               yield* save([write({ entries: commands(1, 1, 3) })])
-              if (keepAlarms === undefined) return skip("the storage lacks `keepAlarms`")
+              if (keepAlarms === undefined) {
+                return skip(
+                  "the storage lacks `keepAlarms`: a restart forgets alarms and history, and edited handlers go unnoticed"
+                )
+              }
               yield* keepAlarms("a long text that is not the last one")
               yield* Effect.all([save([write({ entries: commands(4, 1, 1) })]), keepAlarms("\"ä\" \u0000")], {
                 concurrency: "unbounded"

@@ -37,7 +37,11 @@ export const crashCases = <E>(makeDisk: MakeDisk<E>) =>
 
           yield* withStorage(layer, (storage) =>
             Effect.gen(function*() {
-              assert.deepInclude(states, guaranteed(storage.loaded))
+              assert.deepInclude(
+                states,
+                guaranteed(storage.loaded),
+                "an interrupted batch must leave a prefix of whole writes"
+              )
               yield* allFrom(storage, 1, storage.loaded.log.last)
             }))
         }

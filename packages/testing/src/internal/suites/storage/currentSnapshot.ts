@@ -119,7 +119,10 @@ export const readingCases = <E>(makeDisk: MakeDisk<E>) => {
             for (const to of offsets.filter((offset) => offset >= from)) {
               const found = yield* storage.readSnapshot(current, from, to - from)
               assert.strictEqual(found.length, to - from)
-              assert.isTrue(found.every((byte, offset) => byte === large[from + offset]))
+              assert.isTrue(
+                found.every((byte, offset) => byte === large[from + offset]),
+                "`readSnapshot` must return the stored bytes"
+              )
             }
           }
         })

@@ -70,8 +70,8 @@ export const allFrom: (
   const found: Array<string> = []
   while (from + found.length <= to) {
     const entries = yield* storage.read(from + found.length, to, 1000)
-    assert.isTrue(Entries.isWellFormed(entries))
-    assert.strictEqual(entries.first, from + found.length)
+    assert.isTrue(Entries.isWellFormed(entries), "`read` must return well-formed entries")
+    assert.strictEqual(entries.first, from + found.length, "`read` must start at `from`")
     for (let index = entries.first; index <= Entries.last(entries); index++) {
       const payload = textOf(Entries.payloadAt(entries, index))
       found.push(`${Entries.termAt(entries, index)}/${Entries.kindAt(entries, index)}/${payload}`)
@@ -83,8 +83,14 @@ export const allFrom: (
 export const expected = (from: number, to: number, term: number): ReadonlyArray<string> =>
   Array.from({ length: to - from + 1 }, (_, offset) => `${term}/1/entry ${from + offset} of term ${term}`)
 
+const errorOf = <A, E>(effect: Effect.Effect<A, E>) =>
+  Effect.match(effect, {
+    onFailure: (error) => error,
+    onSuccess: () => assert.fail("the call succeeded, but the rule in this case's title requires a `StorageError`")
+  })
+
 export const reasonOf = <A, E>(effect: Effect.Effect<A, E | StorageError>) =>
-  Effect.map(Effect.flip(effect), (error) => {
+  Effect.map(errorOf(effect), (error) => {
     if (typeof error === "object" && error !== null && "reason" in error) {
       const { reason } = error
       if (typeof reason === "object" && reason !== null && "_tag" in reason) return reason._tag

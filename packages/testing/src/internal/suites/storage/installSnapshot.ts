@@ -101,7 +101,10 @@ export const chunkSequenceCases = <E>(makeDisk: MakeDisk<E>) =>
       const nextChunk = chunks(snapshot, bytes, 20_000, 40_000)[0] ?? write({})
 
       assert.strictEqual(outcome, "Corrupt")
-      assert.isTrue(yield* withStorage(layer, (storage) => isDefect(storage, nextChunk)))
+      assert.isTrue(
+        yield* withStorage(layer, (storage) => isDefect(storage, nextChunk)),
+        "after reopening, a chunk that is not at offset 0 must be a defect"
+      )
       assert.isUndefined((yield* load(layer)).snapshot)
     })
 
@@ -116,7 +119,7 @@ export const chunkSequenceCases = <E>(makeDisk: MakeDisk<E>) =>
               writeEach(storage, chunks(snapshot, bytes, 0, 40_000)),
               isDefect(storage, invalid ?? write({}))
             ))
-          assert.isTrue(outcome)
+          assert.isTrue(outcome, "a chunk that does not continue the previous one must be a defect")
         }
       }))
   })

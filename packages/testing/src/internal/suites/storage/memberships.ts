@@ -96,7 +96,10 @@ export const membershipRemovalCases = <E>(makeDisk: MakeDisk<E>) =>
 
       const exit = yield* Effect.exit(withStorage(layer, (storage) => storage.write([write({ entries })])))
 
-      assert.isTrue(exit._tag === "Failure" && exit.cause.reasons.some((reason) => reason._tag === "Die"))
+      assert.isTrue(
+        exit._tag === "Failure" && exit.cause.reasons.some((reason) => reason._tag === "Die"),
+        "a write that `Recovery.misfit` rejects must be a defect"
+      )
       assert.strictEqual((yield* load(layer)).log.last, 0)
     })
   })

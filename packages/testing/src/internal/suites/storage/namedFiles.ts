@@ -24,7 +24,11 @@ export const namedFileCases = <E>(makeDisk: MakeDisk<E>) =>
           for (const step of [change, () => Effect.void]) {
             yield* withStorage(layer, ({ files }) =>
               Effect.gen(function*() {
-                if (files === undefined) return skip("the storage lacks `files`")
+                if (files === undefined) {
+                  return skip(
+                    "the storage lacks `files`: a member saves no checkpoint, and cannot set a diverged state aside"
+                  )
+                }
                 yield* step(files)
                 for (const [name, text] of Object.entries(expected)) {
                   assert.isTrue((yield* textIn(files, name)) === text, `the file ${name} has other contents`)

@@ -35,7 +35,7 @@ export const boundsCases = <E>(makeDisk: MakeDisk<E>) =>
           for (let from = 1; from <= 10; from++) {
             for (let to = from; to <= 10; to++) {
               const entries = yield* storage.read(from, to, 1_000_000)
-              assert.isTrue(Entries.isWellFormed(entries))
+              assert.isTrue(Entries.isWellFormed(entries), "`read` must return well-formed entries")
               assert.deepStrictEqual(
                 [entries.first, Entries.last(entries), entries.bytes.length],
                 [from, to, (to - from + 1) * 11]
@@ -93,7 +93,10 @@ export const payloadCases = <E>(makeDisk: MakeDisk<E>) =>
         Effect.gen(function*() {
           const found = yield* storage.read(1, 4, 10_000_000)
           assert.deepStrictEqual(found.ends, [1, 5_000_002, 5_000_003, 5_000_004])
-          assert.isTrue(Entries.payloadAt(found, 2).every((byte, offset) => byte === large[offset]))
+          assert.isTrue(
+            Entries.payloadAt(found, 2).every((byte, offset) => byte === large[offset]),
+            "`read` must return each payload unchanged"
+          )
           assert.strictEqual(Entries.kindAt(found, 4), Entries.Kind.noop)
         })
 

@@ -60,7 +60,7 @@ export const assertIntact: (
 ) => Effect.Effect<void, StorageError> = Effect.fnUntraced(function*(storage, snapshot, bytes) {
   const found = yield* storage.readSnapshot(snapshot, 0, bytes.length)
   assert.strictEqual(found.length, bytes.length)
-  assert.isTrue(found.every((byte, offset) => byte === bytes[offset]))
+  assert.isTrue(found.every((byte, offset) => byte === bytes[offset]), "`readSnapshot` must return the stored bytes")
 })
 
 /**
@@ -76,6 +76,8 @@ export const filled = Effect.fnUntraced(function*<E>(makeDisk: MakeDisk<E>) {
   yield* withStorage(layer, (storage) => storage.write([write({ entries: commands(1, 1, 10) })]))
   return layer
 })
+
+const noSize = "the storage lacks `size`: the node reports no disk usage, so growth goes unnoticed"
 
 export const takingCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a local snapshot", () => {
@@ -134,14 +136,15 @@ export const takingCases = <E>(makeDisk: MakeDisk<E>) =>
               yield* storage.write([write({ snapshot: snapshotOf(6, 1, stateOf(200_000)) })])
               return [sizeBefore, storage.size?.()]
             }))
-          if (before !== undefined) assert.isAbove(after ?? 0, before)
+          if (before !== undefined) assert.isAbove(after ?? 0, before, "`size` must include the snapshot")
           const { snapshotAge } = yield* load(layer)
           if (snapshotAge === undefined) {
-            return skip("the storage does not report `snapshotAge`")
+            const noAge = "the storage does not report `snapshotAge`: after a restart, the snapshot's age is unknown"
+            return skip(before === undefined ? `${noAge}; ${noSize}` : noAge)
           }
           // Allow 2 extra seconds, because some file systems round modification times.
           assert.isAtMost(Math.abs(snapshotAge), (yield* Clock.currentTimeMillis) - start + 2000)
-          if (before === undefined) skip("the storage lacks `size`")
+          if (before === undefined) skip(noSize)
         })
     )
   })

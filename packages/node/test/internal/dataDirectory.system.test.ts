@@ -1,0 +1,120 @@
+/** A change of storage never hides the log in a node's directory. */
+import { FileStorage } from "@effect-raft/storage"
+import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Logger } from "effect"
+import { MemoryNetwork, MemoryStorage } from "effect-raft"
+import { Storage, type StorageError } from "effect-raft/Storage"
+import { cpSync, readdirSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../storage/test/temporaryDirectory.ts"
+import { layoutOf } from "../../src/internal/dataDirectory.ts"
+import * as VolumeIdentity from "../../src/internal/volumeIdentity.ts"
+
+type StorageLayer = Layer.Layer<Storage, StorageError>
+
+const inNode = (directory: string, given?: StorageLayer): StorageLayer =>
+  Layer.unwrap(Effect.map(layoutOf(directory, given), ({ storage }) => storage))
+const sqlite = (...path: ReadonlyArray<string>) => SqliteStorage.layer({ file: join(...path) })
+const custom = () => MemoryStorage.layerDisk(MemoryStorage.makeDisk())
+
+/** Opens the storage, and returns its disk ID and the logged messages. */
+const open = Effect.fnUntraced(function*(layer: StorageLayer, incarnation: number, node = "n1") {
+  const logged: Array<string> = []
+  const loaded = yield* Storage.use((storage) => storage.open({ cluster: "raft", node, incarnation })).pipe(
+    Effect.provide([Layer.fresh(layer), Logger.layer([Logger.make(({ message }) => logged.push(String(message)))])])
+  )
+  return { disk: loaded.incarnation, logged }
+})
+
+const kinds: Record<string, (directory: string) => StorageLayer> = {
+  "flat files": (directory) => FileStorage.layer({ directory }),
+  "files in raft": (directory) => FileStorage.layer({ directory: join(directory, "raft") }),
+  "a restored database": (directory) => inNode(directory, sqlite(directory, "node.db")),
+  "a database of any name": (directory) => inNode(directory, sqlite(directory, "log")),
+  "files elsewhere": (directory) => inNode(directory, FileStorage.layer({ directory: join(directory, "a", "b") })),
+  "a custom storage": (directory) => inNode(directory, custom())
+}
+
+for (const [name, make] of Object.entries(kinds)) {
+  it.live(`refuses every other storage after ${name}, and leaves nothing behind`, () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const first = make(directory)
+      yield* open(first, 1)
+      const files = readdirSync(directory, { recursive: true })
+      const others = Object.values(kinds).filter((other) => other !== make).map((other) => other(directory))
+      others.push(inNode(directory, MemoryStorage.layer), inNode(directory, custom()))
+      if (!name.includes("database")) others.push(sqlite(directory, "separate.db"))
+      for (const other of [...others, ...others]) {
+        assert.include((yield* Effect.flip(open(other, 2))).message, "would hide the data")
+      }
+      assert.deepStrictEqual(readdirSync(directory, { recursive: true }), files)
+      assert.deepStrictEqual(yield* open(first, 3), { disk: 1, logged: [] })
+    }))
+}
+
+it.live("finds a database that is in use, or was copied without its lock file", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const refusal = Effect.map(Effect.flip(open(inNode(directory), 2)), ({ message }) => message)
+    const running = Storage.use((storage) => storage.open({ cluster: "raft", node: "n1", incarnation: 1 }))
+    assert.include(yield* Effect.provide(Effect.andThen(running, refusal), sqlite(directory, "a.db")), "a.db")
+    rmSync(join(directory, "a.db-lock"))
+    assert.include(yield* refusal, "a.db")
+  }))
+
+it.live("starts beside other nodes and an application's database", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const database = new DatabaseSync(join(directory, "app.db"))
+    database.exec("CREATE TABLE facts (name TEXT)")
+    database.close()
+    const neighbours = [
+      open(sqlite(directory, "a.db"), 1, "n2"),
+      open(sqlite(directory, "b.db"), 2, "n2"),
+      open(FileStorage.layer({ directory: join(directory, "n1") }), 3),
+      open(inNode(directory, MemoryStorage.layer), 4),
+      open(inNode(directory, MemoryStorage.layer), 5),
+      open(inNode(directory), 6),
+      open(sqlite(directory, "c.db"), 7, "n3")
+    ]
+    assert.deepStrictEqual((yield* Effect.all(neighbours)).flatMap(({ logged }) => logged), [])
+  }))
+
+it.live("starts with two logs, and names both until one is removed", () =>
+  Effect.gen(function*() {
+    const [directory, flat] = [yield* temporaryDirectory, yield* temporaryDirectory]
+    yield* open(inNode(directory), 1)
+    yield* open(FileStorage.layer({ directory: flat }), 2)
+    cpSync(flat, directory, { recursive: true })
+    const { disk, logged } = yield* open(inNode(directory), 3)
+    assert.deepStrictEqual([disk, logged.length], [2, 1])
+    for (const path of [directory, join(directory, "raft")]) assert.include(logged.join(), JSON.stringify(path))
+    for (const name of readdirSync(flat)) rmSync(join(directory, name))
+    assert.deepStrictEqual(yield* open(inNode(directory), 3), { disk: 1, logged: [] })
+  }))
+
+it.live("keeps no SQL file for a log in memory", () =>
+  Effect.gen(function*() {
+    assert.strictEqual((yield* layoutOf(yield* temporaryDirectory, MemoryStorage.layer)).database, ":memory:")
+  }))
+
+it.live("keeps an ID from RAFT_PEERS for as long as the storage keeps its log", () =>
+  Effect.gen(function*() {
+    const start = Effect.fnUntraced(function*(directory: string, given: StorageLayer) {
+      const { log, storage } = yield* layoutOf(directory, given)
+      const { id } = yield* VolumeIdentity.of(log, { id: "n1" }, [{ id: "n1", address: "n1" }])
+      return yield* Effect.as(open(storage, 1, id), id)
+    })
+    for (const make of [(directory: string) => sqlite(directory, "raft.db"), custom]) {
+      const [fresh, used] = [yield* temporaryDirectory, yield* temporaryDirectory]
+      const [empty, existing] = [make(fresh), make(used)]
+      assert.strictEqual(yield* start(fresh, empty), yield* start(fresh, empty))
+      yield* open(inNode(used, existing), 1)
+      assert.strictEqual(yield* start(used, existing), "n1")
+    }
+    const volatile = start(yield* temporaryDirectory, MemoryStorage.layer)
+    assert.notStrictEqual(yield* volatile, yield* volatile)
+  }).pipe(Effect.provide(Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer()))))

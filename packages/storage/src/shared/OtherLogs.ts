@@ -1,0 +1,142 @@
+/**
+ * The rule that a change of storage never hides data: a node creates no log in a directory that has another log of that
+ * node. If both logs already exist, the node starts and logs an error.
+ *
+ * `FileStorage` and `SqliteStorage` apply the rule before they create a file. `RaftNode` extends it to any storage, and
+ * leaves a marker file for a log that a search of its directory would not find.
+ *
+ * @since 0.8.0
+ */
+import type { Identity, Loaded, Storage, StorageError } from "effect-raft/Storage"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { existsSync, readFileSync } from "node:fs"
+import { basename, dirname, join } from "node:path"
+import { makeDirectory } from "../internal/disk/disk.ts"
+import { failed } from "../internal/disk/file.ts"
+import { realPathOf } from "../internal/disk/lockFile.ts"
+import * as SmallFile from "../internal/disk/smallFile.ts"
+import * as FindLogs from "../internal/inspection/findLogs.ts"
+
+export { isLogFile } from "../internal/inspection/findLogs.ts"
+
+type Log = FindLogs.Log
+type Found = Log | { readonly storage: "Marker"; readonly path: string }
+
+/** Set while `RaftNode` opens its storage. A backend reports its log here, even through the application's wrappers. */
+const Host = Context.Reference<{ readonly directory: string; readonly report: (log: Log) => void } | undefined>(
+  "@effect-raft/storage/OtherLogs/Host",
+  { defaultValue: () => undefined }
+)
+
+const markerName = "custom-storage.txt"
+
+const diskLine = ({ incarnation }: Loaded) => `Disk ID: ${incarnation}.`
+
+const isSame = (left: string, right: string) =>
+  left === right || FindLogs.ifReadable(() => realPathOf(left) === realPathOf(right)) === true
+
+/** A node ID without the random suffix that `RAFT_PEERS` adds. */
+export const hostOf = (id: string): string => id.replace(/-[0-9a-f]{8}$/, "")
+
+const placesIn = (directory: string) => [directory, join(directory, "raft")]
+
+const placeOf = ({ path, storage }: Log) => storage === "FileStorage" ? path : dirname(path)
+
+interface Search {
+  readonly node: string
+  readonly isNew: boolean
+  readonly own?: Log
+  /** Whether the databases in the directory may belong to unrelated programs, which often use the same node ID. */
+  readonly isShared?: boolean
+}
+
+const othersIn = (directory: string, { isNew, isShared, node, own }: Search): ReadonlyArray<Found> => {
+  const isOther = (path: string) => own === undefined || !isSame(path, own.path)
+  const logs = placesIn(directory).flatMap((place) => [
+    ...isOther(place) ? FindLogs.filesIn(place) : [],
+    ...isShared === true ? [] : FindLogs.databasesIn(place, isOther, isNew)
+  ])
+  // Regardless of its owner, a log in a directory hides the one in its `raft` from `RaftNode` and the CLI.
+  const conflicts = ({ owner = node, storage }: Log) =>
+    owner === node || hostOf(owner) === node || (storage === "FileStorage" && own?.storage !== "SqliteStorage")
+  const marker: Found = { storage: "Marker", path: join(directory, markerName) }
+  return [...logs.filter(conflicts), ...existsSync(marker.path) ? [marker] : []]
+}
+
+/** Whether the directory has a log of this node, or the marker of one. */
+export const existIn = (directory: string, node: string): boolean =>
+  othersIn(directory, { node, isNew: true }).length > 0
+
+const describe = ({ path, storage }: Found) =>
+  storage === "Marker"
+    ? `the storage that ${path} records`
+    : `${storage}.layer({ ${storage === "FileStorage" ? "directory" : "file"}: ${JSON.stringify(path)} })`
+
+const refuse = (path: string, others: ReadonlyArray<Found>) => {
+  const detail = `a new log would hide the data in ${others.map(describe).join(" and in ")}. ` +
+    "To use that data, start the node with that storage (the `storage` option of `RaftNode`). To move the data, take " +
+    "a backup there and restore it into an empty directory. To start without it, use an empty directory"
+  return others.length === 0 ? Effect.void : Effect.fail(failed("open", path, new Error(detail)))
+}
+
+const withoutOwnMarker = (others: ReadonlyArray<Found>, loaded: Loaded) =>
+  others.filter(({ path, storage }) =>
+    storage !== "Marker" || FindLogs.ifReadable(() => readFileSync(path, "utf8").includes(diskLine(loaded))) !== true
+  )
+
+const logIgnored = (own: string, others: ReadonlyArray<Found>) =>
+  others.length === 0 ? Effect.void : Effect.logError(
+    `found more than one log: this node uses ${own}, and ignores the data in ${
+      others.map(describe).join(" and in ")
+    }. ` +
+      "Stop the node, move the files of the unwanted log out of the directory, and start with the storage that remains"
+  )
+
+/** Applies the rule to the backend that stores `own`. */
+export const guardBackend = (storage: Storage["Service"], own: Log): Storage["Service"] => ({
+  ...storage,
+  open: Effect.fnUntraced(function*(identity: Identity) {
+    const host = yield* Host
+    host?.report(own)
+    const [place, isNew] = [placeOf(own), !FindLogs.exists(own)]
+    const search = { node: identity.node, isNew, own }
+    const found = [place, ...basename(place) === "raft" ? [dirname(place)] : []]
+      .flatMap((directory) => othersIn(directory, { ...search, isShared: own.storage === "SqliteStorage" }))
+      .concat(host === undefined ? [] : othersIn(host.directory, search))
+    const others = [...new Map(found.map((log) => [log.path, log])).values()]
+    if (isNew) yield* refuse(own.path, others)
+    const loaded = yield* storage.open(identity)
+    yield* logIgnored(describe(own), withoutOwnMarker(others, loaded))
+    return loaded
+  })
+})
+
+const mark = Effect.fnUntraced(function*(directory: string, where: string, loaded: Loaded) {
+  if (existsSync(join(directory, markerName))) return
+  const text = `This node keeps its log in ${where}.\n${diskLine(loaded)}\n` +
+    "While this file exists, the node refuses to start on another, empty storage.\n"
+  yield* makeDirectory(directory)
+  yield* SmallFile.replace(directory, markerName, Buffer.from(text))
+})
+
+/** Applies the rule to any storage of the node that owns `directory`. A volatile storage leaves no data to hide. */
+export const guardNode = (storage: Storage["Service"], directory: string, isVolatile: boolean): Storage["Service"] => ({
+  ...storage,
+  open: Effect.fnUntraced(function*(identity: Identity): Effect.fn.Return<Loaded, StorageError> {
+    const reported: Array<Log> = []
+    const host = { directory, report: (log: Log) => void reported.push(log) }
+    const loaded = yield* Effect.provideService(storage.open(identity), Host, host)
+    const [own] = reported
+    const where = own === undefined ? "the layer in its `storage` option" : describe(own)
+    if (own === undefined) {
+      // A refused storage stays empty, so the next start is refused too.
+      const isNew = loaded.hardState.term === 0 && loaded.log.last === 0
+      const others = withoutOwnMarker(othersIn(directory, { node: identity.node, isNew }), loaded)
+      yield* isNew ? refuse(directory, others) : logIgnored(where, others)
+    }
+    const isVisible = own !== undefined && placesIn(directory).some((place) => isSame(place, placeOf(own)))
+    if (!isVisible && !isVolatile) yield* mark(directory, where, loaded)
+    return loaded
+  })
+})
