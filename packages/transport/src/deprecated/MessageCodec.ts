@@ -1,2 +1,2 @@
-/** @deprecated This module is internal. */
+/** @deprecated Use `EnvelopeCodec`. */
 export * from "../internal/wire/messageCodec.ts"

@@ -1,0 +1,38 @@
+import { decode, encode, negotiate, protocols } from "@effect-raft/transport/EnvelopeCodec"
+import { assert, describe, it } from "@effect/vitest"
+import { Result } from "effect"
+import { everyKind, plain, vote } from "../../testing/src/internal/suites/transport/fixtures.ts"
+
+describe("EnvelopeCodec", () => {
+  it("decodes every kind of message in every protocol version, also from the middle of a buffer", () => {
+    for (let protocol = protocols.oldest; protocol <= protocols.newest; protocol++) {
+      for (const sent of everyKind("a")) {
+        const bytes = Uint8Array.of(0, ...encode(sent, protocol), 0).subarray(1, -1)
+        assert.deepStrictEqual(plain(Result.getOrThrow(decode(bytes))), plain(sent))
+      }
+    }
+  })
+
+  it("rejects truncated, changed and additional bytes", () => {
+    const bytes = encode(vote("a"), protocols.newest)
+    for (const at of bytes.keys()) {
+      const changed = bytes.map((byte, index) => index === at ? byte ^ 1 : byte)
+      for (const invalid of [bytes.subarray(0, at), changed, Uint8Array.of(...bytes, ...bytes.subarray(0, at + 1))]) {
+        assert.isTrue(Result.isFailure(decode(invalid)))
+      }
+    }
+  })
+
+  it("negotiates the newest common version", () => {
+    assert.strictEqual(negotiate({ oldest: 1, newest: 4 }), 4)
+    assert.strictEqual(negotiate({ oldest: 4, newest: 99 }), protocols.newest)
+    assert.isUndefined(negotiate({ oldest: 98, newest: 99 }))
+  })
+
+  it("omits a flag that the peer's version cannot decode", () => {
+    const known = { _tag: "RequestRead", from: "a", term: 1, read: 1, round: 1, isLease: false } as const
+    const sent = { message: { ...known, isOptimistic: true as const }, entries: undefined }
+    assert.deepStrictEqual(Result.getOrThrow(decode(encode(sent, 4))).message, known)
+    assert.deepStrictEqual(Result.getOrThrow(decode(encode(sent, 5))).message, sent.message)
+  })
+})
