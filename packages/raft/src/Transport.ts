@@ -160,7 +160,10 @@ export interface Peer {
  * @since 0.2.0
  */
 export interface Notes {
-  /** Sends a side-channel message without blocking. Returns `false` if it was definitely not sent. */
+  /**
+   * Sends a side-channel message without blocking. Returns `false` if it was definitely not sent. Notes need their own
+   * queue limit, so that a flood of requests cannot crowd out heartbeats.
+   */
   readonly send: (to: NodeId, note: Uint8Array) => boolean
   /**
    * Returns `false` if the node is connected with a protocol version that has no side channel. If omitted, every node
@@ -215,7 +218,8 @@ export interface Connection {
   /**
    * Signals that `Self.past` has changed. The transport sends the new value to all connected peers, ahead of any later
    * message, and validates them again with `judge`. The call must not block. A transport that omits `introduce` does
-   * not use `past` or `judge` either.
+   * not use `past` or `judge` either. Then nodes do not compare cluster IDs, so a node from another cluster with the
+   * same name can connect and corrupt the log.
    */
   readonly introduce?: () => void
   /** The maximum size of the entries or snapshot chunk in one message, in bytes. Undefined if there is no limit. */
@@ -236,12 +240,44 @@ export interface Connection {
    * has no certificate.
    */
   readonly certificateRemaining?: () => number
-  /** The side channel. If omitted, command forwarding and remote clients are unavailable; everything else works. */
+  /**
+   * The side channel. If omitted, followers cannot forward commands, so writes, locks and migrations work only on the
+   * leader. Members cannot compare their states, and remote clients and operators cannot connect.
+   */
   readonly notes?: Notes
 }
 
 /**
  * The service that carries messages between the nodes of one cluster.
+ *
+ * **A transport must authenticate its peers**: any process that can connect can read and change all data. It must
+ * also bound its queues. `EnvelopeCodec` in `@effect-raft/transport` converts messages to bytes.
+ *
+ * `TransportTest` checks these rules:
+ *
+ * - **Integrity.** A message arrives unchanged, with its sender's ID and its entries or chunk, also if it has 4 MB.
+ * - **Re-entrancy.** `receive` is never called during a `send` or during another `receive`.
+ * - **Isolation.** A node with another cluster name receives nothing, is not in `peers`, and `send` to it returns
+ *   `false`.
+ * - **Sending.** `send` returns `false` for this node and for a node that is unknown, has not joined, or has
+ *   disconnected.
+ * - **Handshake.** `peers` has each peer's latest disk ID and attributes, also after it disconnects, and `receive` gets
+ *   the sender's disk ID.
+ * - **Reconnection.** The transport keeps trying to connect to each member, also one that starts late or restarts.
+ * - **Scope.** Until the scope closes, a second `join` of the node fails with `AddressInUse`. Afterwards the connection
+ *   neither sends nor receives.
+ * - **Members.** Two nodes can send to each other if either lists the other in `setMembers`, and disconnect once
+ *   neither does.
+ * - **Cluster ID.** With `introduce`, the sender's `past` reaches `receive` and `peers`, and a changed value arrives
+ *   before any later message.
+ * - **Validation.** With `introduce`, `judge` runs once per handshake and after either node calls `introduce`. A
+ *   rejected peer is disconnected and retried, and its messages are not delivered.
+ * - **Notes.** A note arrives unchanged, even an empty one, and only at the callback of `notes.listen`. `notes.send`
+ *   returns `false` for this node and for an unknown node.
+ * - **Note limit.** Queued notes have their own limit, below 1 GB. Beyond it `notes.send` returns `false`, while `send`
+ *   still accepts Raft messages.
+ * - **Dialling.** `dial` returns the node's ID once notes can be sent. It fails with `Cluster` for another cluster
+ *   name, `Absent` if no node is there, and `Name` or `Absent` for another ID.
  *
  * @category services
  * @since 0.1.0

@@ -18,6 +18,7 @@ import { dialling } from "./internal/suites/transport/dial.ts"
 import { delivery, sending, separation } from "./internal/suites/transport/messages.ts"
 import { notes } from "./internal/suites/transport/notes.ts"
 import { addresses, handshakes, restarts } from "./internal/suites/transport/peers.ts"
+import { checking, type Feature, riskOf } from "./internal/suites/transport/rules.ts"
 import { type Place, Stage } from "./Stage.ts"
 
 /**
@@ -34,19 +35,33 @@ export type MakeNetwork<E> = Effect.Effect<
 >
 
 /**
- * Declares the tests in Vitest under `name`. Each test gets a new network.
+ * Declares the tests in Vitest under `name`. Each test gets a new network. A failure quotes the rule of `Transport`
+ * that was broken. Cases for a missing optional feature are skipped, with a warning that states the risk.
  *
  * @category testing
  * @since 0.1.0
  */
 export const suite = <E>(name: string, makeNetwork: MakeNetwork<E>): void => {
-  const on: Declare = (title, body) =>
-    skippableTest(title, (skip) =>
-      Effect.orDie(makeNetwork).pipe(
-        Effect.flatMap((makeEndpoint) => body(new Stage((node) => Effect.orDie(makeEndpoint(node))), skip)),
-        // The cases cause errors deliberately, and a transport may log them.
-        Effect.provideService(References.MinimumLogLevel, "None")
-      ))
+  const reported = new Set<Feature>()
+  const on: Declare = (rule, title, body) =>
+    skippableTest(
+      title,
+      Effect.fnUntraced(function*(skip) {
+        const missing: Array<Feature> = []
+        yield* Effect.orDie(makeNetwork).pipe(
+          Effect.map((makeEndpoint) => new Stage((node) => Effect.orDie(makeEndpoint(node)))),
+          Effect.flatMap((stage) => checking(rule, body(stage, (feature) => void missing.push(feature)))),
+          // The cases cause errors deliberately, and a transport may log them.
+          Effect.provideService(References.MinimumLogLevel, "None")
+        )
+        const [feature] = missing
+        if (feature === undefined) return
+        // Vitest's default reporter does not print the reason for a skip.
+        if (!reported.has(feature)) yield* Effect.logWarning(riskOf(feature))
+        reported.add(feature)
+        skip(riskOf(feature))
+      })
+    )
   describe(`${name} as a Transport`, () => {
     describe("a message", () => {
       delivery(on)

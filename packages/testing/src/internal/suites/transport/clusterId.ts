@@ -21,14 +21,15 @@ export const clusterIdCases = (on: Declare): void => {
 
 const exchangeCases = (on: Declare): void => {
   on(
+    "Cluster ID",
     "accompanies each message, and appears in the peer metadata",
-    Effect.fnUntraced(function*(stage, skip) {
+    Effect.fnUntraced(function*(stage, lacks) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
       const past = { origin: large, founders: 4_294_967_295 }
       const received: Array<Past | undefined> = []
       const a = yield* stage.join("a", { past: () => past })
       const b = yield* stage.join("b", {}, (_, __, past) => void received.push(past))
-      if (a.introduce === undefined) return skip("the transport lacks `introduce`")
+      if (a.introduce === undefined) return lacks("introduce")
       for (const actor of [a, b]) yield* actor.setMembers(members)
 
       yield* carry(a, b, vote("a"))
@@ -40,8 +41,9 @@ const exchangeCases = (on: Declare): void => {
   )
 
   on(
+    "Cluster ID",
     "is resent when it changes, before any later message",
-    Effect.fnUntraced(function*(stage, skip) {
+    Effect.fnUntraced(function*(stage, lacks) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
       let origin = 0
       const received: Array<readonly [term: number, origin: number | undefined]> = []
@@ -49,7 +51,7 @@ const exchangeCases = (on: Declare): void => {
       const b = yield* stage.join("b", { past: () => ({ origin: 0, founders: 0 }) }, ({ message }, _, past) => {
         received.push([message.term, past?.origin])
       })
-      if (a.introduce === undefined) return skip("the transport lacks `introduce`")
+      if (a.introduce === undefined) return lacks("introduce")
       for (const actor of [a, b]) yield* actor.setMembers(members)
 
       for (origin = 0; origin < 5; origin++) {
@@ -66,8 +68,9 @@ const exchangeCases = (on: Declare): void => {
 
 const checkCases = (on: Declare): void => {
   on(
+    "Validation",
     "is checked by the peer, which receives no messages from a rejected node until it accepts the node",
-    Effect.fnUntraced(function*(stage, skip) {
+    Effect.fnUntraced(function*(stage, lacks) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
       let verdict: string | undefined = rejection
       let judged = 0
@@ -77,7 +80,7 @@ const checkCases = (on: Declare): void => {
         return id === "a" && past?.origin === 2 ? verdict : "the transport reported an unexpected peer"
       }
       const b = yield* stage.join("b", { judge })
-      if (a.introduce === undefined) return skip("the transport lacks `introduce`")
+      if (a.introduce === undefined) return lacks("introduce")
       for (const actor of [a, b]) yield* actor.setMembers(members)
 
       yield* eventually("b checks a", () => {
@@ -92,15 +95,16 @@ const checkCases = (on: Declare): void => {
   )
 
   on(
+    "Validation",
     "is checked with a flag for which side dialled",
-    Effect.fnUntraced(function*(stage, skip) {
+    Effect.fnUntraced(function*(stage, lacks) {
       const judged: Array<readonly [by: string, peer: string, isDialled: boolean]> = []
       const judge = (by: string) => ({ id }: Peer, isDialled: boolean): string | undefined => {
         judged.push([by, id, isDialled])
         return undefined
       }
       const [a, b] = [yield* stage.join("a", { judge: judge("a") }), yield* stage.join("b", { judge: judge("b") })]
-      if (a.introduce === undefined) return skip("the transport lacks `introduce`")
+      if (a.introduce === undefined) return lacks("introduce")
       yield* a.setMembers([yield* stage.member("b")])
 
       yield* carry(a, b, vote("a"))
@@ -113,14 +117,15 @@ const checkCases = (on: Declare): void => {
 const recheckCases = (on: Declare): void => {
   for (const changed of ["a peer's", "the node's own"] as const) {
     on(
+      "Validation",
       `is checked again when ${changed} cluster ID changes`,
-      Effect.fnUntraced(function*(stage, skip) {
+      Effect.fnUntraced(function*(stage, lacks) {
         const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
         const origins = { a: 0, b: 0 }
         const judge = ({ past }: Peer) => past?.origin === origins.b ? undefined : rejection
         const a = yield* stage.join("a", { past: () => ({ origin: origins.a, founders: 0 }) })
         const b = yield* stage.join("b", { judge, past: () => ({ origin: origins.b, founders: 0 }) })
-        if (a.introduce === undefined || b.introduce === undefined) return skip("the transport lacks `introduce`")
+        if (a.introduce === undefined || b.introduce === undefined) return lacks("introduce")
         for (const actor of [a, b]) yield* actor.setMembers(members)
         yield* carry(a, b, vote("a"))
 

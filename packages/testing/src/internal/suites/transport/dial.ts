@@ -7,14 +7,15 @@ import type { Declare } from "./declareCase.ts"
 
 export const dialling = (on: Declare): void => {
   on(
+    "Dialling",
     "connects to a node by address, and gets its ID",
-    Effect.fnUntraced(function*(stage, skip) {
+    Effect.fnUntraced(function*(stage, lacks) {
       const senders: Array<string> = []
       const a = yield* stage.join("a")
       a.notes?.listen((_, from, isClient) => void (isClient && senders.push(from)))
       const client = yield* stage.join("client", { isClient: true })
       const { dial, notes } = client
-      if (dial === undefined || notes === undefined) return skip("the transport lacks `dial` or `notes`")
+      if (dial === undefined || notes === undefined) return lacks(dial === undefined ? "dial" : "notes")
       const { address } = yield* stage.member("a")
 
       for (const contact of [{ address }, { id: "a", address }]) {
@@ -26,12 +27,13 @@ export const dialling = (on: Declare): void => {
   )
 
   on(
+    "Dialling",
     "gets the reason for a failed connection",
-    Effect.fnUntraced(function*(stage, skip) {
+    Effect.fnUntraced(function*(stage, lacks) {
       yield* stage.join("a", { cluster: "another" })
       yield* stage.join("b")
       const { dial } = yield* stage.join("client", { isClient: true })
-      if (dial === undefined) return skip("the transport lacks `dial`")
+      if (dial === undefined) return lacks("dial")
       const [a, b, absent] = [yield* stage.member("a"), yield* stage.member("b"), yield* stage.member("nobody")]
 
       const outcome = (contact: Contact) =>

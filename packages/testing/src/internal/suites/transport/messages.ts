@@ -8,6 +8,7 @@ import { appendEntries, chunkOf, everyKind, plain, vote } from "./fixtures.ts"
 
 export const delivery = (on: Declare): void => {
   on(
+    "Integrity",
     "of every type arrives unchanged, including its entries",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b-é")
@@ -21,6 +22,7 @@ export const delivery = (on: Declare): void => {
   )
 
   on(
+    "Integrity",
     "may be large, and may have many entries",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
@@ -37,6 +39,7 @@ export const delivery = (on: Declare): void => {
   )
 
   on(
+    "Integrity",
     "carries exactly its snapshot chunk, for consecutive chunks",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
@@ -57,6 +60,7 @@ export const delivery = (on: Declare): void => {
   )
 
   on(
+    "Integrity",
     "carries its sender's ID, in both directions between all nodes",
     Effect.fnUntraced(function*(stage) {
       const actors = yield* stage.company("a", "b", "c")
@@ -72,6 +76,7 @@ export const delivery = (on: Declare): void => {
 
 export const separation = (on: Declare): void => {
   on(
+    "Re-entrancy",
     "is never delivered re-entrantly, during a receive or a send",
     Effect.fnUntraced(function*(stage) {
       let [depth, deepest, rounds] = [0, 0, 0]
@@ -95,6 +100,7 @@ export const separation = (on: Declare): void => {
   )
 
   on(
+    "Isolation",
     "never crosses from one cluster to another",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b", "x"], (id) => stage.member(id))
@@ -117,6 +123,7 @@ export const separation = (on: Declare): void => {
 
 export const sending = (on: Declare): void => {
   on(
+    "Sending",
     "to an unknown node is rejected and has no effect",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
@@ -130,12 +137,13 @@ export const sending = (on: Declare): void => {
   )
 
   on(
+    "Reconnection",
     "to an absent member is rejected until it joins",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
       const a = yield* stage.join("a")
       yield* a.setMembers(members)
-      assert.isFalse(a.send("b", vote("a")))
+      assert.isFalse(a.send("b", vote("a")), "`send` must return false until the member is connected")
 
       const b = yield* stage.join("b")
 
@@ -144,6 +152,7 @@ export const sending = (on: Declare): void => {
   )
 
   on(
+    "Sending",
     "to a node that has left is eventually rejected",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")

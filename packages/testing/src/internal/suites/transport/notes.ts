@@ -16,11 +16,12 @@ const listen = (actor: Actor): ReadonlyArray<Received> => {
 
 export const notes = (on: Declare): void => {
   on(
+    "Notes",
     "arrive unchanged at any size, alongside Raft messages",
-    Effect.fnUntraced(function*(stage, skip) {
+    Effect.fnUntraced(function*(stage, lacks) {
       const [a, b] = yield* stage.company("a", "b")
       const { notes } = a
-      if (notes === undefined) return skip("the transport lacks `notes`")
+      if (notes === undefined) return lacks("notes")
       const received = listen(b)
 
       for (const size of [0, 1, 1000, 200_000]) {
@@ -39,6 +40,7 @@ export const notes = (on: Declare): void => {
   )
 
   on(
+    "Notes",
     "are rejected if the recipient is unknown",
     Effect.fnUntraced(function*(stage) {
       const [a] = yield* stage.company("a", "b")
@@ -48,22 +50,24 @@ export const notes = (on: Declare): void => {
   )
 
   on(
+    "Note limit",
     "are rejected beyond their own limit, which leaves capacity for Raft messages",
-    Effect.fnUntraced(function*(stage, skip) {
+    Effect.fnUntraced(function*(stage, lacks) {
       const [a, b] = yield* stage.company("a", "b")
       const { notes } = a
       yield* carry(a, b, vote("a"))
-      if (notes === undefined) return skip("the transport lacks `notes`")
+      if (notes === undefined) return lacks("notes")
 
       const flood = Effect.gen(function*() {
         yield* carry(a, b, vote("a"))
         let sent = 0
         while (sent < 100_000 && notes.send("b", new Uint8Array(10_000))) sent++
-        assert.isBelow(sent, 100_000)
+        assert.isBelow(sent, 100_000, "`notes.send` accepted 1 GB at once")
         return a.send("b", vote("a", 2))
       })
       // On a busy machine, the connection to node b can time out during `flood`, so retry.
-      assert.isTrue(yield* Effect.repeat(flood, { until: (hasCapacity) => hasCapacity, times: 5 }))
+      const isAccepted = yield* Effect.repeat(flood, { until: (hasCapacity) => hasCapacity, times: 5 })
+      assert.isTrue(isAccepted, "`send` rejected a Raft message while the queue of notes was full")
       yield* carry(a, b, vote("a", 3))
     })
   )

@@ -7,6 +7,7 @@ import { large, vote } from "./fixtures.ts"
 
 export const handshakes = (on: Declare): void => {
   on(
+    "Handshake",
     "exchanges peer metadata, which outlives the connection",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
@@ -28,6 +29,7 @@ export const handshakes = (on: Declare): void => {
   )
 
   on(
+    "Handshake",
     "attaches the sender's disk ID to each message, also after a restart with another disk",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
@@ -54,6 +56,7 @@ export const handshakes = (on: Declare): void => {
   )
 
   on(
+    "Handshake",
     "is repeated when a node restarts with another disk",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
@@ -71,6 +74,7 @@ export const handshakes = (on: Declare): void => {
 
 export const restarts = (on: Declare): void => {
   on(
+    "Reconnection",
     "a node can send and receive again after each restart",
     Effect.fnUntraced(function*(stage) {
       const [a, first] = yield* stage.company("a", "b")
@@ -87,6 +91,7 @@ export const restarts = (on: Declare): void => {
   )
 
   on(
+    "Scope",
     "a node ID is exclusive until its node has left",
     Effect.fnUntraced(function*(stage) {
       const a = yield* stage.join("a")
@@ -100,6 +105,7 @@ export const restarts = (on: Declare): void => {
   )
 
   on(
+    "Scope",
     "a node that has left neither receives nor sends",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
@@ -119,6 +125,7 @@ export const restarts = (on: Declare): void => {
 
 export const addresses = (on: Declare): void => {
   on(
+    "Members",
     "a node without members is reachable by a node that lists it, and can reply",
     Effect.fnUntraced(function*(stage) {
       // Try each order of IDs and each order of joining, because the result must depend on neither.
@@ -136,6 +143,7 @@ export const addresses = (on: Declare): void => {
   )
 
   on(
+    "Members",
     "a member is added, and another removed, at run time",
     Effect.fnUntraced(function*(stage) {
       const [a, b, c] = yield* stage.company("a", "b", "c")
