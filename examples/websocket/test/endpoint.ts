@@ -1,0 +1,13 @@
+/** A listening HTTP server with the transport, on a free local port. */
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import { Effect, Redacted } from "effect"
+import { createServer } from "node:http"
+import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import * as WebSocketTransport from "../src/WebSocketTransport.ts"
+
+export const endpoint = Effect.fnUntraced(function*(secret: string) {
+  const [port = 0] = yield* freePorts(1)
+  const server = createServer()
+  yield* Effect.orDie(NodeHttpServer.make(() => server, { host: "127.0.0.1", port }))
+  return { transport: WebSocketTransport.make({ server, secret: Redacted.make(secret) }), address: `127.0.0.1:${port}` }
+})

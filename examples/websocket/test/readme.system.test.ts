@@ -1,0 +1,81 @@
+/** Runs the README's commands as processes, on free ports. */
+import * as Backup from "@effect-raft/storage/Backup"
+import { assert, it } from "@effect/vitest"
+import { Effect, Schedule } from "effect"
+import { spawn } from "node:child_process"
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import { temporaryDirectory } from "../../../packages/storage/test/temporaryDirectory.ts"
+import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
+import { freePorts } from "../../../test/fixtures/freePorts.ts"
+
+const example = join(import.meta.dirname, "..")
+const env = { ...process.env, RAFT_ELECTION_TIMEOUT: `${busyMachine.electionTimeout} ms` }
+
+const shell = (script: string, cwd: string) =>
+  Effect.acquireRelease(
+    Effect.sync(() => {
+      const child = spawn("sh", ["-c", script], { cwd, env })
+      let output = ""
+      for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => void (output += chunk))
+      const closed = new Promise((resolve) => child.once("close", resolve))
+      const succeeds = Effect.map(Effect.promise(() => closed), (code) => {
+        assert.strictEqual(code, 0, output)
+        return output
+      })
+      return { child, closed, succeeds }
+    }),
+    ({ child, closed }) => Effect.andThen(Effect.sync(() => child.kill("SIGKILL")), Effect.promise(() => closed))
+  )
+
+/** Returns a function that starts the README's command that contains `text`. */
+const commandsIn = (directory: string, ports: ReadonlyArray<number>) => {
+  const readme = readFileSync(join(example, "README.md"), "utf8").replaceAll(
+    /\b300[1-4]\b/g,
+    (port) => `${ports[Number(port) - 3001]}`
+  )
+  const lines = [...readme.matchAll(/^```sh\n(.*?)\n```$/gms)].flatMap(([, block = ""]) => block.split("\n"))
+  const variables = lines.filter((line) => !line.includes("node src"))
+  return (text: string) => {
+    const line = lines.find((each) => each.includes(text)) ?? assert.fail(`the README has no command with ${text}`)
+    const command = line.replace(/ &$/, "").replace("node src", `"${process.execPath}" "${example}"/src`)
+    return shell([...variables, `exec env ${command}`].join("\n"), directory)
+  }
+}
+
+const visit = (port: number | undefined) =>
+  Effect.tryPromise(() => fetch(`http://127.0.0.1:${port}/visits`, { method: "POST" })).pipe(
+    Effect.filterOrFail(({ status }) => status !== 503),
+    Effect.retry(Schedule.spaced(100)),
+    Effect.flatMap((response) => Effect.promise(() => response.text())),
+    Effect.map(Number)
+  )
+
+it.live("starts a cluster, adds a member, shows the status, takes a backup, and hands over on SIGTERM", () =>
+  Effect.gen(function*() {
+    const [directory, ports] = [yield* temporaryDirectory, yield* freePorts(4)]
+    const start = commandsIn(directory, ports)
+    const run = (name: string) => Effect.flatMap(start(`admin.ts ${name}`), ({ succeeds }) => succeeds)
+    const nodes = yield* Effect.forEach([1, 2, 3], (number) => start(`RAFT_ID=n${number}`))
+    assert.deepStrictEqual(yield* Effect.forEach(ports.slice(0, 3), visit), [1, 2, 3])
+
+    nodes.push(yield* start("RAFT_ID=n4"))
+    yield* run("add")
+    assert.strictEqual(yield* visit(ports[3]), 4)
+
+    const status = yield* run("status")
+    assert.include(status, `n4 127.0.0.1:${ports[3]} voter`)
+    const [, leader = 0, commit = Infinity] = /leader: n(\d), commit index: (\d+)/.exec(status)?.map(Number) ?? []
+
+    yield* run("backup")
+    const { description } = yield* Backup.open(join(directory, "visits.backup"))
+    assert.isAtLeast(description.index, commit)
+
+    const stopped = nodes[leader - 1] ?? assert.fail(status)
+    stopped.child.kill("SIGTERM")
+    yield* stopped.succeeds
+    assert.strictEqual(yield* visit(ports[leader % 4]), 5)
+    for (const { child } of nodes) child.kill("SIGTERM")
+    const logs = yield* Effect.forEach(nodes, ({ succeeds }) => succeeds)
+    assert.match(logs.join(""), new RegExp(`is the leader in term .*n${leader} (transferred|is shutting down)`))
+  }))
