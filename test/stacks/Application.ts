@@ -2,7 +2,7 @@
 import { Effect, Schedule } from "effect"
 import { execFile, spawn } from "node:child_process"
 import { once } from "node:events"
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, dirname, join } from "node:path"
 import { environment } from "../guide/snippets.ts"
@@ -39,6 +39,9 @@ export const write = (directory: string, files: Texts): void => {
   }
 }
 
+/** The text of the file in which the application's node stores its history. */
+export const historyOf = (directory: string): string => readFileSync(join(directory, "data/raft/alarms"), "utf8")
+
 /** Runs a command that must succeed, and returns all that it printed. The application's tools are on the path. */
 export const run = (directory: string, [program, ...args]: Command, variables: Texts = {}) =>
   Effect.callback<string>((resume, signal) => {
@@ -68,5 +71,12 @@ export const start = Effect.fnUntraced(function*(directory: string, command: Com
       Effect.retry({ while: isRunning, schedule: Schedule.spaced(200), times: 600 }),
       Effect.catch((cause) => Effect.die(new Error(`${cause}\n${output}`)))
     )
-  return { child, output: () => output, eventually }
+
+  /** Sends SIGTERM, and returns the exit code or the signal that has ended the server. */
+  const terminate = Effect.promise(async () => {
+    child.kill("SIGTERM")
+    await once(child, "close")
+    return child.exitCode ?? child.signalCode
+  })
+  return { child, output: () => output, eventually, terminate }
 })

@@ -36,6 +36,7 @@ const node = RaftNode.layer([billing, Sql.service()], {
   migrate: DrizzlePromise.migrate({ migrationsFolder: "drizzle" })
 })
 const runtime = RaftNode.runtime("app", workers.pipe(Layer.provideMerge(SqlQueue.layer()), Layer.provideMerge(node)))
+RaftNode.disposeBeforeExit(runtime)
 
 export const signUp = async (name) => {
   const [db, queue] = await runtime.runPromise(Effect.all([DrizzlePromise.make(), mails]))
@@ -106,7 +107,7 @@ describe("a development server", () => {
           "vite.config.js": viteConfig,
           ...migration(0)
         })
-        const { eventually, output } = yield* Application.start(directory, [each.tool, ...each.args])
+        const { eventually, output, terminate } = yield* Application.start(directory, [each.tool, ...each.args])
         const instances = () => output().match(/(?<=evaluated )\S+/g) ?? []
 
         for (const { edit, ...expected } of steps) {
@@ -129,6 +130,9 @@ describe("a development server", () => {
         }
         assert.lengthOf(instances(), steps.length, output())
         assert.notMatch(output(), /ERROR|in use/)
+        if (each.tool !== "vite") return
+        yield* terminate
+        assert.lengthOf(Application.historyOf(directory).match(/"stopped"/g) ?? [], steps.length, output())
       })
   )
 })

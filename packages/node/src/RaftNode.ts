@@ -218,7 +218,21 @@ export const layerSimulated =
  * that were taken from them do not. After a failed start, the next asynchronous call builds the layer again. If
  * `NODE_ENV` is `production`, the first runtime is reused instead, and starts only once.
  *
+ * On `dispose` and on a replacement, running jobs finish first, and can still call the runtime. If nothing else handles
+ * SIGTERM or SIGINT, the signal drains the HTTP requests and disposes the runtime before it ends the process.
+ *
  * @category constructors
  * @since 0.7.0
  */
 export const runtime: <R, E>(name: string, layer: Layer.Layer<R, E>) => ManagedRuntime<R, E> = SharedRuntime.make
+
+/**
+ * Disposes a runtime in a host that handles signals itself and then calls `process.exit`, as Next.js and Vite do.
+ *
+ * After SIGTERM or SIGINT, the first call of `process.exit` returns to its caller. The process exits with that code
+ * once its runtimes have stopped, or after a minute. In your own signal handler, await `runtime.dispose()` instead.
+ *
+ * @category lifecycle
+ * @since 0.8.0
+ */
+export const disposeBeforeExit: <R, E>(runtime: ManagedRuntime<R, E>) => void = SharedRuntime.disposeBeforeExit

@@ -4,34 +4,42 @@
  * Each evaluation gets a handle that forwards to the current runtime, because a route that was loaded earlier keeps
  * its copy of the module. The registry is global, because a bundler may evaluate this module several times too.
  */
+import * as WorkerGroup from "effect-raft/shared/WorkerGroup"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Runtime from "effect/Runtime"
-
-/** How long a replacement waits for the pending promises of the old runtime, in milliseconds. */
-const drainTimeout = 5000
+import * as SignalShutdown from "./signalShutdown.ts"
 
 const isProduction = (): boolean => process.env.NODE_ENV === "production"
 
 /** The runtime of one evaluation. It builds its layer only after all earlier generations have stopped. */
 class Generation<R, E> {
   readonly runtime: ManagedRuntime.ManagedRuntime<R, E>
+  /** Counts the evaluations that have replaced the runtime. A retry keeps the number. */
+  readonly evaluation: number
+  private readonly workers = new WorkerGroup.WorkerGroup()
   private readonly layer: Layer.Layer<R, E>
   private readonly pending = new Set<Promise<unknown>>()
   private readonly awaitPrevious: Effect.Effect<unknown>
+  /** The replaced generation, until it has stopped. */
+  private previous: Generation<R, E> | undefined
   private hasStarted = false
   private hasFailed = false
 
-  constructor(layer: Layer.Layer<R, E>, previous?: Generation<R, E>) {
+  constructor(layer: Layer.Layer<R, E>, evaluation: number, previous?: Generation<R, E>) {
     const wasRunning = previous !== undefined && previous.hasStarted && !previous.isDisposed
-    const stopped = previous?.retire()
+    const stopped = previous?.retire().then(() => this.previous = undefined)
+    this.previous = previous
+    this.evaluation = evaluation
     this.layer = layer
     this.awaitPrevious = stopped === undefined ? Effect.void : Effect.promise(() => stopped)
     this.runtime = ManagedRuntime.make(Layer.unwrap(Effect.suspend(() => {
       this.hasStarted = true
-      return Effect.as(this.awaitPrevious, Layer.tapCause(layer, () => Effect.sync(() => this.hasFailed = true)))
+      const grouped = Layer.provideMerge(layer, Layer.succeed(WorkerGroup.Current, this.workers))
+      return Effect.as(this.awaitPrevious, Layer.tapCause(grouped, () => Effect.sync(() => this.hasFailed = true)))
     })))
     // Cron jobs and workers must continue without a request.
     if (wasRunning) Effect.runFork(Effect.catchCause(this.runtime.contextEffect, (cause) => this.report(cause)))
@@ -39,15 +47,28 @@ class Generation<R, E> {
 
   /** Starts again after a failed start, because a corrected SQL file or a freed port causes no reload. */
   orRetry(): Generation<R, E> {
-    return this.hasFailed && !this.isDisposed && !isProduction() ? new Generation(this.layer, this) : this
+    const shouldRetry = this.hasFailed && !this.isDisposed && !isProduction()
+    return shouldRetry ? new Generation(this.layer, this.evaluation, this) : this
+  }
+
+  /**
+   * The replaced generation whose running jobs may hold the handle of `evaluation`. Their calls cannot wait for this
+   * generation, which waits for them.
+   */
+  finishing(evaluation: number): Generation<R, E> | undefined {
+    const { previous } = this
+    if (previous === undefined || previous.evaluation < evaluation) return undefined
+    return previous.workers.isBusy ? previous : previous.finishing(evaluation)
   }
 
   get isDisposed(): boolean {
-    return this.runtime.scope.state._tag === "Closed"
+    return this.workers.isStopping || this.runtime.scope.state._tag === "Closed"
   }
 
   get dispose(): Effect.Effect<void> {
-    return Effect.ensuring(this.runtime.disposeEffect, this.awaitPrevious)
+    // A start may wait for a quorum indefinitely, so its callers get no time.
+    const isRunning = this.runtime.cachedContext !== undefined
+    return this.stopAfter((calls) => isRunning ? Effect.andThen(this.workers.stop, calls) : Effect.void)
   }
 
   track<A>(call: Promise<A>): Promise<A> {
@@ -61,25 +82,58 @@ class Generation<R, E> {
     return isUnseen ? Effect.logError("the reloaded runtime did not start", cause) : Effect.void
   }
 
+  /** The runtime accepts calls during `drain`. Its argument waits for pending promises, up to one shared deadline. */
+  private stopAfter(drain: (calls: Effect.Effect<void>) => Effect.Effect<unknown>): Effect.Effect<void> {
+    const settled: Effect.Effect<void> = Effect.suspend(() =>
+      this.pending.size === 0
+        ? Effect.void
+        : Effect.andThen(Effect.promise(() => Promise.allSettled(this.pending)), settled)
+    )
+    return Effect.acquireUseRelease(
+      Effect.forkChild(Effect.sleep(SignalShutdown.drainTimeout), { startImmediately: true }),
+      (deadline) => drain(Effect.raceFirst(settled, Fiber.join(deadline))),
+      Fiber.interrupt
+    ).pipe(
+      Effect.andThen(this.runtime.disposeEffect),
+      Effect.ensuring(this.awaitPrevious),
+      Effect.uninterruptible
+    )
+  }
+
   private retire(): Promise<void> {
     return this.awaitPrevious.pipe(
-      Effect.andThen(Effect.timeoutOption(Effect.promise(() => Promise.allSettled(this.pending)), drainTimeout)),
-      Effect.andThen(this.dispose),
+      // No server has drained its requests before a reload, and a request may wait for a job.
+      Effect.andThen(this.stopAfter((calls) => Effect.all([calls, this.workers.stop, calls]))),
       Effect.catchCause((cause) => Effect.logError("the replaced runtime did not stop cleanly", cause)),
       Effect.runPromise
     )
   }
 }
 
-interface Slot<R, E> {
+class Slot<R, E> {
   current: Generation<R, E>
+
+  constructor(layer: Layer.Layer<R, E>) {
+    this.current = new Generation(layer, 0)
+  }
+
+  readonly dispose: Effect.Effect<void> = Effect.ensuring(
+    Effect.suspend(() => this.current.dispose),
+    Effect.sync(() => {
+      if (this.current.isDisposed) SignalShutdown.ofProcess().remove(this.dispose)
+    })
+  )
 }
 
 const handleOf = <R, E>(slot: Slot<R, E>): ManagedRuntime.ManagedRuntime<R, E> => {
-  const disposeEffect = Effect.suspend(() => slot.current.dispose)
+  const { current: { evaluation }, dispose: disposeEffect } = slot
   const dispose = () => Effect.runPromise(disposeEffect)
-  const runtime = () => (slot.current = slot.current.orRetry()).runtime
-  const track = <A>(call: Promise<A>) => slot.current.track(call)
+  const serving = () => slot.current.finishing(evaluation) ?? slot.current
+  const runtime = () => {
+    slot.current = slot.current.orRetry()
+    return serving().runtime
+  }
+  const track = <A>(call: Promise<A>) => serving().track(call)
   return {
     // This copies the type ID, which Effect does not export.
     ...slot.current.runtime,
@@ -90,7 +144,7 @@ const handleOf = <R, E>(slot: Slot<R, E>): ManagedRuntime.ManagedRuntime<R, E> =
       return slot.current.runtime.scope
     },
     get cachedContext() {
-      return slot.current.runtime.cachedContext
+      return serving().runtime.cachedContext
     },
     contextEffect: Effect.suspend(() => runtime().contextEffect),
     context: () => track(runtime().context()),
@@ -98,8 +152,8 @@ const handleOf = <R, E>(slot: Slot<R, E>): ManagedRuntime.ManagedRuntime<R, E> =
     runPromiseExit: (effect, options) => track(runtime().runPromiseExit(effect, options)),
     runFork: (effect, options) => runtime().runFork(effect, options),
     runCallback: (effect, options) => runtime().runCallback(effect, options),
-    runSync: (effect) => slot.current.runtime.runSync(effect),
-    runSyncExit: (effect) => slot.current.runtime.runSyncExit(effect),
+    runSync: (effect) => serving().runtime.runSync(effect),
+    runSyncExit: (effect) => serving().runtime.runSyncExit(effect),
     disposeEffect,
     dispose,
     [Symbol.asyncDispose]: dispose
@@ -109,14 +163,15 @@ const handleOf = <R, E>(slot: Slot<R, E>): ManagedRuntime.ManagedRuntime<R, E> =
 export const make = <R, E>(name: string, layer: Layer.Layer<R, E>): ManagedRuntime.ManagedRuntime<R, E> => {
   const key = Symbol.for(`@effect-raft/node/runtime/${name}`)
   // A name belongs to one call in the application's source, so its layers have the same type.
-  const slot: Slot<R, E> | undefined = Reflect.get(globalThis, key)
-  if (slot === undefined) {
-    const created = { current: new Generation(layer) }
-    Reflect.set(globalThis, key, created)
-    return handleOf(created)
-  }
+  const found: Slot<R, E> | undefined = Reflect.get(globalThis, key)
+  const slot = found ?? new Slot(layer)
   // In production, another evaluation is another bundle of the same code.
-  const isReusable = isProduction() && !slot.current.isDisposed
-  if (!isReusable) slot.current = new Generation(layer, slot.current)
+  const isReusable = found === undefined || (isProduction() && !slot.current.isDisposed)
+  if (!isReusable) slot.current = new Generation(layer, slot.current.evaluation + 1, slot.current)
+  Reflect.set(globalThis, key, slot)
+  SignalShutdown.ofProcess().add(slot.dispose)
   return handleOf(slot)
 }
+
+export const disposeBeforeExit = <R, E>(runtime: ManagedRuntime.ManagedRuntime<R, E>): void =>
+  SignalShutdown.ofProcess().add(runtime.disposeEffect, { delaysExit: true })

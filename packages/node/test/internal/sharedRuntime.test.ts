@@ -1,6 +1,8 @@
 import { RaftNode } from "@effect-raft/node"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Exit, Latch, Layer, ManagedRuntime } from "effect"
+import { Context, Effect, Exit, Latch, Layer, ManagedRuntime, Schema } from "effect"
+import { QueueWorker } from "effect-raft"
+import { PersistedQueue } from "effect/persistence"
 import { afterEach, vi } from "vitest"
 
 class Version extends Context.Service<Version, number>()("test/Version") {}
@@ -91,4 +93,30 @@ it("reuses the first runtime in production, until it is disposed", async () => {
   assert.strictEqual(await evaluate(2).runPromise(version), 1)
   await first.dispose()
   assert.strictEqual(await evaluate(3).runPromise(version), 3)
+})
+
+it("gives pending calls five seconds when it is disposed", async () => {
+  vi.useFakeTimers()
+  const runtime = moduleOf("pending").evaluate(1)
+  await runtime.context()
+  const calls = [4900, 5100].map((millis) => runtime.runPromiseExit(Effect.sleep(millis)))
+  await Promise.all([runtime.dispose(), vi.advanceTimersByTimeAsync(6000)])
+  assert.deepStrictEqual((await Promise.all(calls)).map(({ _tag }) => _tag), ["Success", "Failure"])
+})
+
+it("gives a job's call the worker's `shutdownTimeout`, and no more", async () => {
+  vi.useFakeTimers()
+  const finished: Array<number> = []
+  const queue = PersistedQueue.make({ name: "sleeps", schema: Schema.Int })
+  const execute = (millis: number): Promise<number> =>
+    runtime.runPromise(Effect.sleep(millis)).then(() => finished.push(millis))
+  const layer = QueueWorker.make({ queue, execute, concurrency: 2, shutdownTimeout: 20_000 }).pipe(
+    Layer.provideMerge(PersistedQueue.layer),
+    Layer.provide(PersistedQueue.layerStoreMemory)
+  )
+  const runtime = RaftNode.runtime("long jobs", layer)
+  const offers = runtime.runPromise(Effect.flatMap(queue, ({ offer }) => Effect.all([offer(19_000), offer(22_000)])))
+  await Promise.all([offers, vi.advanceTimersByTimeAsync(100)])
+  await Promise.all([runtime.dispose(), vi.advanceTimersByTimeAsync(30_000)])
+  assert.deepStrictEqual(finished, [19_000])
 })

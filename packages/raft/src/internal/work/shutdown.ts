@@ -4,16 +4,18 @@
  * A shutdown arrives as an interruption, but so does a timeout. A layer or `Effect.scoped` closes the enclosing scope
  * before it interrupts its fibers, and `runMain` interrupts a fiber in that fiber's own name. Any other interruption
  * inside an open scope takes effect immediately. Without a scope the two cannot be told apart, and the work gets its
- * time.
+ * time. A `WorkerGroup` stops its workers earlier, and they then wait for the interruption.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Scope from "effect/Scope"
 import * as Monotonic from "../../shared/Monotonic.ts"
+import * as WorkerGroup from "../../shared/WorkerGroup.ts"
 
 /** Marks the part of a worker's loop that a shutdown waits for. */
 export interface Gate {
@@ -42,12 +44,20 @@ const whenClockStops = Effect.fnUntraced(function*(clock: Clock.Clock) {
   for (let before = -1; Monotonic.nowOf(clock) !== before; yield* realSecond) before = Monotonic.nowOf(clock)
 })
 
+/** A `take` in a finalizer joins no group, because no interruption would end its wait. */
+const currentGroup = Effect.withFiber((fiber) => {
+  const isUninterruptible = Predicate.hasProperty(fiber, "interruptible") && fiber.interruptible === false
+  return Effect.succeed(isUninterruptible ? undefined : fiber.getRef(WorkerGroup.Current))
+})
+
 /** Runs a worker's loop, and delays a shutdown by up to `millis` milliseconds while the loop is inside its gate. */
 export const graceful = <A, E, R>(
   millis: number,
   loop: (gate: Gate) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.gen(function*() {
+    const group = yield* currentGroup
+    if (group?.isStopping === true) return yield* Effect.never
     const [clock, scope] = [yield* Clock.Clock, Option.getOrUndefined(yield* Effect.serviceOption(Scope.Scope))]
     const isOutside = Latch.makeUnsafe(true)
     const self = yield* Effect.fiberId
@@ -74,20 +84,26 @@ export const graceful = <A, E, R>(
       isStopping: () => isStopping,
       isShutdown: () => isShutdown
     }
-    return yield* Effect.uninterruptibleMask((restore) =>
-      Effect.flatMap(
-        Effect.forkChild(Effect.ensuring(restore(loop(gate)), gate.leave), {
-          startImmediately: true,
-          uninterruptible: "inherit"
-        }),
-        (fiber) =>
-          Effect.onInterrupt(
-            restore(Fiber.join(fiber)),
-            // The loop may also have ended by interrupting itself.
-            (by) => fiber.pollUnsafe() === undefined ? Effect.andThen(drain(by), Fiber.interrupt(fiber)) : Effect.void
-          )
+    // A `take` inside a handler is part of the running work, so the group must not stop it.
+    const run = Effect.provideService(loop(gate), WorkerGroup.Current, undefined)
+    return yield* Effect.uninterruptibleMask(Effect.fnUntraced(function*(restore) {
+      const fiber = yield* Effect.forkChild(Effect.ensuring(restore(run), gate.leave), {
+        startImmediately: true,
+        uninterruptible: "inherit"
+      })
+      // The loop may also have ended by interrupting itself.
+      const stop = (by: ReadonlySet<number>) =>
+        fiber.pollUnsafe() === undefined ? Effect.andThen(drain(by), Fiber.interrupt(fiber)) : Effect.void
+      if (group !== undefined) {
+        const shutDown = Effect.provideService(Effect.suspend(() => stop(new Set([self]))), Clock.Clock, clock)
+        fiber.addObserver(group.add({ isBusy: () => !isOutside.isOpen(), stop: shutDown }))
+      }
+      const result = Effect.flatMap(
+        Fiber.await(fiber),
+        (exit): Effect.Effect<A, E> => isStopping && Exit.hasInterrupts(exit) ? Effect.never : exit
       )
-    )
+      return yield* Effect.onInterrupt(restore(result), stop)
+    }))
   })
 
 /** In a finalizer: whether the fiber was interrupted from outside. A handler that interrupts itself has only failed. */

@@ -1,0 +1,104 @@
+/**
+ * Disposes the process's runtimes on SIGTERM and SIGINT.
+ *
+ * - If nothing else handles the signal, requests drain, the runtimes stop, and the signal then ends the process.
+ * - Otherwise the other handler is in charge. On request, its call of `process.exit` waits for the runtimes.
+ */
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import { constants } from "node:os"
+import { HttpRequests } from "./httpRequests.ts"
+
+const signals = ["SIGTERM", "SIGINT"] as const
+type Signal = typeof signals[number]
+
+/** How long a shutdown waits for open requests, and for a runtime's pending promises, in milliseconds. */
+export const drainTimeout = 5000
+
+/** How long the end of the process waits for the runtimes, in milliseconds. */
+const disposeTimeout = 60_000
+
+/** The listeners of `signal-exit` 3 and 4, which many tools load. They act only if a signal has no other listener. */
+const passiveListeners = (): number =>
+  [Reflect.get(process, "__signal_exit_emitter__"), Reflect.get(globalThis, Symbol.for("signal-exit emitter"))]
+    .map((emitter: unknown) => Predicate.hasProperty(emitter, "count") ? Number(emitter.count) : 0)
+    .reduce((sum, count) => sum + count)
+
+class SignalShutdown {
+  /** Each runtime's `disposeEffect`, and whether `process.exit` waits for it. */
+  private readonly runtimes = new Map<Effect.Effect<void>, boolean>()
+  private readonly requests = new HttpRequests()
+  private readonly listeners = { SIGTERM: () => this.onSignal("SIGTERM"), SIGINT: () => this.onSignal("SIGINT") }
+  private phase: "Running" | "AwaitingExit" | "Stopping" = "Running"
+
+  add(dispose: Effect.Effect<void>, { delaysExit = false } = {}): void {
+    if (this.runtimes.size === 0) {
+      // As the first listener, it still counts those that were added with `once`.
+      for (const signal of signals) process.prependListener(signal, this.listeners[signal])
+      this.requests.watch()
+    }
+    this.runtimes.set(dispose, delaysExit || this.runtimes.get(dispose) === true)
+  }
+
+  remove(dispose: Effect.Effect<void>): void {
+    if (this.runtimes.delete(dispose) && this.runtimes.size === 0) this.uninstall()
+  }
+
+  private uninstall(): void {
+    for (const signal of signals) process.off(signal, this.listeners[signal])
+    this.requests.unwatch()
+  }
+
+  private onSignal(signal: Signal): void {
+    // Ctrl-C arrives twice if a parent process also forwards it.
+    if (this.phase === "Stopping") return
+    const isHandled = process.listenerCount(signal) - passiveListeners() > 1
+    if (!isHandled) this.stop(this.requests.drain, () => this.raise(signal))
+    // The other handler may count the listeners, or raise the signal again for its default action.
+    else if (![...this.runtimes.values()].includes(true)) process.off(signal, this.listeners[signal])
+    else if (this.phase === "Running") this.delayExit()
+  }
+
+  /** Next.js has no hook between its cleanup and its exit. Only the first call is delayed. */
+  private delayExit(): void {
+    this.phase = "AwaitingExit"
+    const { exit } = process
+    Reflect.set(process, "exit", (...code: Parameters<typeof exit>) => {
+      process.exit = exit
+      this.stop(Effect.void, () => process.exit(...code))
+    })
+  }
+
+  private raise(signal: Signal): void {
+    this.uninstall()
+    // `signal-exit` runs its callbacks now, and would not get another turn of the event loop.
+    process.emit(signal, signal)
+    process.kill(process.pid, signal)
+    // A container's first process has no default action.
+    process.exit(128 + constants.signals[signal])
+  }
+
+  private stop(drain: Effect.Effect<void>, end: () => void): void {
+    this.phase = "Stopping"
+    // Disposal is uninterruptible, so the timeout applies to a promise.
+    const disposeAll = Effect.promise(() => Promise.all([...this.runtimes.keys()].map(disposeOrLog)))
+    Effect.timeoutOption(drain, drainTimeout).pipe(
+      Effect.andThen(Effect.timeoutOrElse(disposeAll, {
+        duration: disposeTimeout,
+        orElse: () => Effect.logError(`a runtime did not stop within ${disposeTimeout} ms, so the process exits now`)
+      })),
+      Effect.runFork
+    ).addObserver(end)
+  }
+}
+
+const disposeOrLog = (dispose: Effect.Effect<void>): Promise<void> =>
+  Effect.runPromise(Effect.catchCause(dispose, (cause) => Effect.logError("a runtime did not stop cleanly", cause)))
+
+const key = Symbol.for("@effect-raft/node/signalShutdown")
+
+/** The instance is kept on `process`, where every copy of this module finds it. */
+export const ofProcess = (): SignalShutdown => {
+  if (!Reflect.has(process, key)) Reflect.set(process, key, new SignalShutdown())
+  return Reflect.get(process, key)
+}

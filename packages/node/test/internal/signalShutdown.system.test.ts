@@ -1,0 +1,17 @@
+import { assert, it } from "@effect/vitest"
+import { spawnSync } from "node:child_process"
+import { join } from "node:path"
+
+const program = join(import.meta.dirname, "../fixtures/signalledServer.ts")
+const clean = "responded\nstopped\nstopped\n"
+
+it.each([
+  ["drains requests and stops every runtime if it has no handler", [], clean, "SIGTERM"],
+  ["is left to a handler that disposes the runtimes", ["disposes"], clean, 0],
+  ["is left to a handler that exits", ["exits"], "responded\n", 7],
+  ["keeps its default action for a handler that raises it again", ["raises"], "responded\n", "SIGTERM"],
+  ["stops the runtimes before a delayed exit, and keeps the code", ["exits", "delayed"], clean, 7]
+])("SIGTERM %s", (_, args, output, end) => {
+  const child = spawnSync(process.execPath, [program, ...args], { timeout: 30_000, killSignal: "SIGKILL" })
+  assert.deepStrictEqual([`${child.stdout}`, child.status ?? child.signal], [output, end], `${child.stderr}`)
+})
