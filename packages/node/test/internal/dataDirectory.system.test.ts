@@ -46,6 +46,7 @@ for (const [name, make] of Object.entries(kinds)) {
       const files = readdirSync(directory, { recursive: true })
       const others = Object.values(kinds).filter((other) => other !== make).map((other) => other(directory))
       others.push(inNode(directory, MemoryStorage.layer), inNode(directory, custom()))
+      others.push(sqlite(directory, "raft", "node.db"))
       if (!name.includes("database")) others.push(sqlite(directory, "separate.db"))
       for (const other of [...others, ...others]) {
         assert.include((yield* Effect.flip(open(other, 2))).message, "would hide the data")

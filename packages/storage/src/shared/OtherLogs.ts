@@ -47,15 +47,15 @@ interface Search {
   readonly node: string
   readonly isNew: boolean
   readonly own?: Log
-  /** Whether the databases in the directory may belong to unrelated programs, which often use the same node ID. */
-  readonly isShared?: boolean
+  /** A directory whose databases may belong to unrelated programs, which often use the same node ID. */
+  readonly sharedPlace?: string | undefined
 }
 
-const othersIn = (directory: string, { isNew, isShared, node, own }: Search): ReadonlyArray<Found> => {
+const othersIn = (directory: string, { isNew, node, own, sharedPlace }: Search): ReadonlyArray<Found> => {
   const isOther = (path: string) => own === undefined || !isSame(path, own.path)
   const logs = placesIn(directory).flatMap((place) => [
     ...isOther(place) ? FindLogs.filesIn(place) : [],
-    ...isShared === true ? [] : FindLogs.databasesIn(place, isOther, isNew)
+    ...place === sharedPlace ? [] : FindLogs.databasesIn(place, isOther, isNew)
   ])
   // Regardless of its owner, a log in a directory hides the one in its `raft` from `RaftNode` and the CLI.
   const conflicts = ({ owner = node, storage }: Log) =>
@@ -101,8 +101,9 @@ export const guardBackend = (storage: Storage["Service"], own: Log): Storage["Se
     host?.report(own)
     const [place, isNew] = [placeOf(own), !FindLogs.exists(own)]
     const search = { node: identity.node, isNew, own }
+    const sharedPlace = own.storage === "SqliteStorage" ? place : undefined
     const found = [place, ...basename(place) === "raft" ? [dirname(place)] : []]
-      .flatMap((directory) => othersIn(directory, { ...search, isShared: own.storage === "SqliteStorage" }))
+      .flatMap((directory) => othersIn(directory, { ...search, sharedPlace }))
       .concat(host === undefined ? [] : othersIn(host.directory, search))
     const others = [...new Map(found.map((log) => [log.path, log])).values()]
     if (isNew) yield* refuse(own.path, others)
