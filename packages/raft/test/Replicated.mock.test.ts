@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer, Schema, Stream } from "effect"
 import { Locks, Outbox, Raft, Replicated } from "effect-raft"
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import { TestClock } from "effect/testing"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
@@ -45,3 +46,9 @@ it.effect("a mocked node has no history and no alarms", () =>
   Effect.gen(function*() {
     assert.deepStrictEqual(yield* Effect.all([Raft.leaders, Raft.history, Raft.clearAlarms()]), [[], [], []])
   }).pipe(Effect.provide(Layer.mock(Raft.Raft, {}))))
+
+it.effect("sends no internal command to a mock that lacks it", () =>
+  Locks.Locks.use((locks) => Effect.exit(InternalCommands.send(locks, "Probe"))).pipe(
+    Effect.provide(Layer.mock(Locks.Locks, {})),
+    Effect.map((exit) => assert.strictEqual(exit._tag, "Success"))
+  ))

@@ -32,7 +32,7 @@ export interface Options extends Pick<Raft.Options, "cluster" | "attributes" | "
 export interface Layers<TransportE = never, TransportR = never, StorageE = never, StorageR = never> {
   /**
    * Replaces `TcpTransport`, together with `listen`, `allowsInsecure` and the `RAFT_TCP_*` variables. **The layer must
-   * authenticate its peers itself**: whoever can connect through it can read and change all data.
+   * authenticate its peers itself**: any process that connects through it can read and change all data.
    */
   readonly transport?: Layer.Layer<Transport, TransportE, TransportR> | undefined
   /**

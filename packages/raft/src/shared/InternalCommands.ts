@@ -10,6 +10,7 @@
  * @since 0.5.0
  */
 import * as Effect from "effect/Effect"
+import { isPlaceholder } from "../internal/primitives/attachment.ts"
 import type { Busy, Fatal, NotLeader, Unknown } from "../RaftError.ts"
 
 type Command = () => Effect.Effect<void, NotLeader | Busy | Unknown | Fatal>
@@ -55,5 +56,5 @@ const isCommand = (member: unknown): member is Command => typeof member === "fun
  */
 export const send = (client: object, tag: string): ReturnType<Command> => {
   const command: unknown = Reflect.get(client, tag)
-  return isCommand(command) ? command() : Effect.void
+  return isCommand(command) && !isPlaceholder(client, tag) ? command() : Effect.void
 }
