@@ -37,7 +37,7 @@ export interface Layers<TransportE = never, TransportR = never, StorageE = never
   readonly transport?: Layer.Layer<Transport, TransportE, TransportR> | undefined
   /**
    * Replaces `FileStorage`. A function receives the data directory, so that `RAFT_DIRECTORY` applies to the log too.
-   * The SQL database stays in that directory.
+   * The SQL database stays in that directory, except with `MemoryStorage.layer`.
    */
   readonly storage?:
     | Layer.Layer<Storage, StorageE, StorageR>
