@@ -229,8 +229,9 @@ export const runtime: <R, E>(name: string, layer: Layer.Layer<R, E>) => ManagedR
 /**
  * Disposes a runtime in a host that handles signals itself and then calls `process.exit`, as Next.js and Vite do.
  *
- * After SIGTERM or SIGINT, the first call of `process.exit` returns to its caller. The process exits with that code
- * once its runtimes have stopped, or after a minute. In your own signal handler, await `runtime.dispose()` instead.
+ * After SIGTERM or SIGINT, `process.exit` returns to its caller. The process exits with the first code once its
+ * runtimes have stopped, or after a minute. A further call with a failure code exits immediately. In your own signal
+ * handler, await `runtime.dispose()` instead.
  *
  * @category lifecycle
  * @since 0.8.0

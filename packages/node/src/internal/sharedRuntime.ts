@@ -7,7 +7,6 @@
 import * as WorkerGroup from "effect-raft/shared/WorkerGroup"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Runtime from "effect/Runtime"
@@ -26,6 +25,8 @@ class Generation<R, E> {
   private readonly awaitPrevious: Effect.Effect<unknown>
   /** The replaced generation, until it has stopped. */
   private previous: Generation<R, E> | undefined
+  /** Serves the calls that arrive while `runtime` is disposed, from the same services. */
+  private closing: ManagedRuntime.ManagedRuntime<R, never> | undefined
   private hasStarted = false
   private hasFailed = false
 
@@ -62,16 +63,25 @@ class Generation<R, E> {
   }
 
   get isDisposed(): boolean {
-    return this.workers.isStopping || this.runtime.scope.state._tag === "Closed"
+    return this.closing !== undefined || this.runtime.scope.state._tag === "Closed"
   }
 
-  get dispose(): Effect.Effect<void> {
-    // A start may wait for a quorum indefinitely, so its callers get no time.
-    const isRunning = this.runtime.cachedContext !== undefined
-    return this.stopAfter((calls) => isRunning ? Effect.andThen(this.workers.stop, calls) : Effect.void)
+  get forCalls(): ManagedRuntime.ManagedRuntime<R, E> {
+    return this.closing ?? this.runtime
   }
+
+  readonly dispose: Effect.Effect<void> = Effect.uninterruptible(Effect.suspend(() => {
+    // Disposal interrupts the pending calls, and one of them may belong to a running job.
+    const jobs = this.workers.isBusy ? Effect.raceFirst(this.settled, this.workers.finish) : Effect.void
+    const stop = Effect.ensuring(Effect.andThen(jobs, this.runtime.disposeEffect), this.awaitPrevious)
+    const context = this.runtime.cachedContext
+    if (context === undefined || this.closing !== undefined) return stop
+    this.closing = ManagedRuntime.make(Layer.succeedContext(context))
+    return Effect.ensuring(Effect.andThen(this.closing.contextEffect, stop), this.closing.disposeEffect)
+  }))
 
   track<A>(call: Promise<A>): Promise<A> {
+    if (this.isDisposed) return call
     this.pending.add(call)
     return call.finally(() => this.pending.delete(call))
   }
@@ -82,28 +92,17 @@ class Generation<R, E> {
     return isUnseen ? Effect.logError("the reloaded runtime did not start", cause) : Effect.void
   }
 
-  /** The runtime accepts calls during `drain`. Its argument waits for pending promises, up to one shared deadline. */
-  private stopAfter(drain: (calls: Effect.Effect<void>) => Effect.Effect<unknown>): Effect.Effect<void> {
-    const settled: Effect.Effect<void> = Effect.suspend(() =>
-      this.pending.size === 0
-        ? Effect.void
-        : Effect.andThen(Effect.promise(() => Promise.allSettled(this.pending)), settled)
-    )
-    return Effect.acquireUseRelease(
-      Effect.forkChild(Effect.sleep(SignalShutdown.drainTimeout), { startImmediately: true }),
-      (deadline) => drain(Effect.raceFirst(settled, Fiber.join(deadline))),
-      Fiber.interrupt
-    ).pipe(
-      Effect.andThen(this.runtime.disposeEffect),
-      Effect.ensuring(this.awaitPrevious),
-      Effect.uninterruptible
-    )
-  }
+  private readonly settled: Effect.Effect<void> = Effect.suspend(() =>
+    this.pending.size === 0
+      ? Effect.void
+      : Effect.andThen(Effect.promise(() => Promise.allSettled(this.pending)), this.settled)
+  )
 
   private retire(): Promise<void> {
     return this.awaitPrevious.pipe(
       // No server has drained its requests before a reload, and a request may wait for a job.
-      Effect.andThen(this.stopAfter((calls) => Effect.all([calls, this.workers.stop, calls]))),
+      Effect.andThen(Effect.timeoutOption(this.settled, SignalShutdown.drainTimeout)),
+      Effect.andThen(this.dispose),
       Effect.catchCause((cause) => Effect.logError("the replaced runtime did not stop cleanly", cause)),
       Effect.runPromise
     )
@@ -131,7 +130,7 @@ const handleOf = <R, E>(slot: Slot<R, E>): ManagedRuntime.ManagedRuntime<R, E> =
   const serving = () => slot.current.finishing(evaluation) ?? slot.current
   const runtime = () => {
     slot.current = slot.current.orRetry()
-    return serving().runtime
+    return serving().forCalls
   }
   const track = <A>(call: Promise<A>) => serving().track(call)
   return {
@@ -144,7 +143,7 @@ const handleOf = <R, E>(slot: Slot<R, E>): ManagedRuntime.ManagedRuntime<R, E> =
       return slot.current.runtime.scope
     },
     get cachedContext() {
-      return serving().runtime.cachedContext
+      return serving().forCalls.cachedContext
     },
     contextEffect: Effect.suspend(() => runtime().contextEffect),
     context: () => track(runtime().context()),
@@ -152,8 +151,8 @@ const handleOf = <R, E>(slot: Slot<R, E>): ManagedRuntime.ManagedRuntime<R, E> =
     runPromiseExit: (effect, options) => track(runtime().runPromiseExit(effect, options)),
     runFork: (effect, options) => runtime().runFork(effect, options),
     runCallback: (effect, options) => runtime().runCallback(effect, options),
-    runSync: (effect) => serving().runtime.runSync(effect),
-    runSyncExit: (effect) => serving().runtime.runSyncExit(effect),
+    runSync: (effect) => serving().forCalls.runSync(effect),
+    runSyncExit: (effect) => serving().forCalls.runSyncExit(effect),
     disposeEffect,
     dispose,
     [Symbol.asyncDispose]: dispose

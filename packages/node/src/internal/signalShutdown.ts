@@ -12,7 +12,7 @@ import { HttpRequests } from "./httpRequests.ts"
 const signals = ["SIGTERM", "SIGINT"] as const
 type Signal = typeof signals[number]
 
-/** How long a shutdown waits for open requests, and for a runtime's pending promises, in milliseconds. */
+/** How long a shutdown waits for open requests, and a reload for pending promises, in milliseconds. */
 export const drainTimeout = 5000
 
 /** How long the end of the process waits for the runtimes, in milliseconds. */
@@ -24,12 +24,17 @@ const passiveListeners = (): number =>
     .map((emitter: unknown) => Predicate.hasProperty(emitter, "count") ? Number(emitter.count) : 0)
     .reduce((sum, count) => sum + count)
 
+/** Whether an exit code reports something other than success or one of the signals. */
+const isFailure = (code: number): boolean =>
+  code !== 0 && signals.every((signal) => code !== 128 + constants.signals[signal])
+
 class SignalShutdown {
   /** Each runtime's `disposeEffect`, and whether `process.exit` waits for it. */
   private readonly runtimes = new Map<Effect.Effect<void>, boolean>()
   private readonly requests = new HttpRequests()
   private readonly listeners = { SIGTERM: () => this.onSignal("SIGTERM"), SIGINT: () => this.onSignal("SIGINT") }
   private phase: "Running" | "AwaitingExit" | "Stopping" = "Running"
+  private restoreExit: (() => void) | undefined
 
   add(dispose: Effect.Effect<void>, { delaysExit = false } = {}): void {
     if (this.runtimes.size === 0) {
@@ -53,19 +58,24 @@ class SignalShutdown {
     // Ctrl-C arrives twice if a parent process also forwards it.
     if (this.phase === "Stopping") return
     const isHandled = process.listenerCount(signal) - passiveListeners() > 1
-    if (!isHandled) this.stop(this.requests.drain, () => this.raise(signal))
+    if (!isHandled) return this.stop(this.requests.drain, () => this.raise(signal))
     // The other handler may count the listeners, or raise the signal again for its default action.
-    else if (![...this.runtimes.values()].includes(true)) process.off(signal, this.listeners[signal])
-    else if (this.phase === "Running") this.delayExit()
+    process.off(signal, this.listeners[signal])
+    if (![...this.runtimes.values()].includes(true)) return
+    if (this.phase === "Running") this.delayExit()
+    process.nextTick(() => {
+      if (this.runtimes.size > 0) process.prependListener(signal, this.listeners[signal])
+    })
   }
 
-  /** Next.js has no hook between its cleanup and its exit. Only the first call is delayed. */
+  /** Next.js has no hook between its cleanup and its exit. */
   private delayExit(): void {
     this.phase = "AwaitingExit"
     const { exit } = process
+    this.restoreExit = () => void (process.exit = exit)
     Reflect.set(process, "exit", (...code: Parameters<typeof exit>) => {
-      process.exit = exit
-      this.stop(Effect.void, () => process.exit(...code))
+      if (this.phase !== "Stopping") this.stop(Effect.void, () => process.exit(...code))
+      else if (isFailure(Number(code[0] ?? process.exitCode ?? 0))) exit(...code)
     })
   }
 
@@ -88,7 +98,10 @@ class SignalShutdown {
         orElse: () => Effect.logError(`a runtime did not stop within ${disposeTimeout} ms, so the process exits now`)
       })),
       Effect.runFork
-    ).addObserver(end)
+    ).addObserver(() => {
+      this.restoreExit?.()
+      end()
+    })
   }
 }
 

@@ -26,6 +26,21 @@ const applications = {
     Outbox.make({ name: "job", next, execute, done: () => Effect.void }).pipe(Layer.provideMerge(node), Layer.orDie)
 }
 
+it.each(["runFork", "runPromiseExit"] as const)("finishes the job of a `take` loop in %s", async (run) => {
+  const started = Promise.withResolvers<void>()
+  const results: Array<unknown> = []
+  const runtime = RaftNode.runtime(run, Layer.provideMerge(twoJobs, node))
+  const handle = Effect.promise(async () => {
+    started.resolve()
+    await runtime.runPromise(Effect.sleep(50))
+    results.push(await (await runtime.runPromise(DrizzlePromise.make())).values("SELECT 1"))
+  })
+  runtime[run](Effect.flatMap(queue, ({ take }) => Effect.forever(take(() => handle))))
+  await started.promise
+  await runtime.dispose()
+  assert.deepStrictEqual(results, [[[1]]])
+})
+
 describe.each(Object.entries(applications))("%s", (kind, application) => {
   it.each(["disposal", "reload"])("can call the runtime during a %s, and no other starts", async (event) => {
     const started = Promise.withResolvers<void>()

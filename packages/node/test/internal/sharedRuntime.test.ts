@@ -95,13 +95,31 @@ it("reuses the first runtime in production, until it is disposed", async () => {
   assert.strictEqual(await evaluate(3).runPromise(version), 3)
 })
 
-it("gives pending calls five seconds when it is disposed", async () => {
+it("interrupts pending calls immediately if no job runs, before it releases the layer", async () => {
   vi.useFakeTimers()
-  const runtime = moduleOf("pending").evaluate(1)
+  const { evaluate, events } = moduleOf("pending")
+  const runtime = evaluate(1)
   await runtime.context()
-  const calls = [4900, 5100].map((millis) => runtime.runPromiseExit(Effect.sleep(millis)))
-  await Promise.all([runtime.dispose(), vi.advanceTimersByTimeAsync(6000)])
-  assert.deepStrictEqual((await Promise.all(calls)).map(({ _tag }) => _tag), ["Success", "Failure"])
+  runtime.runPromiseExit(Effect.ensuring(Effect.never, Effect.sync(() => events.push("interrupted"))))
+  runtime.dispose()
+  await vi.advanceTimersByTimeAsync(100)
+  assert.deepStrictEqual(events, ["start 1", "interrupted", "stop 1"])
+  assert.isTrue(Exit.isFailure(await runtime.runPromiseExit(version)))
+})
+
+it("keeps a worker running for the finalizers above it", async () => {
+  const done = Latch.makeUnsafe()
+  const queue = PersistedQueue.make({ name: "last", schema: Schema.Int })
+  const flush = Effect.flatMap(queue, ({ offer }) => Effect.andThen(offer(1), Effect.timeoutOption(done.await, 1000)))
+  const layer = Layer.effectDiscard(Effect.addFinalizer(() => Effect.orDie(flush))).pipe(
+    Layer.provide(QueueWorker.make({ queue, execute: (): Promise<boolean> => runtime.runPromise(done.open) })),
+    Layer.provide(PersistedQueue.layer),
+    Layer.provide(PersistedQueue.layerStoreMemory)
+  )
+  const runtime = RaftNode.runtime("finalizer", layer)
+  await runtime.context()
+  await runtime.dispose()
+  assert.isTrue(done.isOpen())
 })
 
 it("gives a job's call the worker's `shutdownTimeout`, and no more", async () => {

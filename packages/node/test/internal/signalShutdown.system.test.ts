@@ -10,6 +10,10 @@ it.each([
   ["is left to a handler that disposes the runtimes", ["disposes"], clean, 0],
   ["is left to a handler that exits", ["exits"], "responded\n", 7],
   ["keeps its default action for a handler that raises it again", ["raises"], "responded\n", "SIGTERM"],
+  ["does not wait for an event stream", ["streams"], "stopped\nstopped\n", "SIGTERM"],
+  ["delays a second exit too", ["exitsTwice", "delayed"], "stopped\nstopped\n", 7],
+  ["does not delay a second exit that reports a failure", ["fails", "delayed"], "", 1],
+  ["reaches a handler that exits only as the last listener", ["exitsIfLast", "delayed"], "stopped\nstopped\n", 7],
   ["stops the runtimes before a delayed exit, and keeps the code", ["exits", "delayed"], clean, 7]
 ])("SIGTERM %s", (_, args, output, end) => {
   const child = spawnSync(process.execPath, [program, ...args], { timeout: 30_000, killSignal: "SIGKILL" })

@@ -1,20 +1,20 @@
 /**
- * The queue workers, cron jobs and outboxes of one runtime. A `ManagedRuntime` rejects calls before it releases its
- * layer, so its owner first stops this group, while the handlers can still call the runtime.
+ * The queue workers, cron jobs and outboxes of one runtime. Its owner cannot see who has made a call, so it asks the
+ * group whether a running job may depend on it.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 
 export interface Worker {
   readonly isBusy: () => boolean
-  /** Starts no new work, gives running work its `shutdownTimeout`, and then interrupts it. */
-  readonly stop: Effect.Effect<void>
+  /** Waits for the running work, for at most its `shutdownTimeout`. */
+  readonly finish: Effect.Effect<void>
 }
 
 export class WorkerGroup {
   private readonly workers = new Set<Worker>()
-  /** Once this is set, no worker may start. */
-  isStopping = false
+  readonly mayStart: Latch.Latch = Latch.makeUnsafe(true)
 
   get isBusy(): boolean {
     return [...this.workers].some((worker) => worker.isBusy())
@@ -26,10 +26,12 @@ export class WorkerGroup {
     return () => void this.workers.delete(worker)
   }
 
-  readonly stop: Effect.Effect<void> = Effect.suspend(() => {
-    this.isStopping = true
-    return Effect.forEach([...this.workers], ({ stop }) => stop, { concurrency: "unbounded", discard: true })
-  })
+  /** Waits for the running work. No other starts meanwhile. */
+  readonly finish: Effect.Effect<void> = Effect.acquireUseRelease(
+    this.mayStart.close,
+    () => Effect.forEach([...this.workers], ({ finish }) => finish, { concurrency: "unbounded", discard: true }),
+    () => this.mayStart.open
+  )
 }
 
 /** The group that a worker joins when it starts. */

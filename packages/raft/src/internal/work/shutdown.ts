@@ -4,11 +4,10 @@
  * A shutdown arrives as an interruption, but so does a timeout. A layer or `Effect.scoped` closes the enclosing scope
  * before it interrupts its fibers, and `runMain` interrupts a fiber in that fiber's own name. Any other interruption
  * inside an open scope takes effect immediately. Without a scope the two cannot be told apart, and the work gets its
- * time. A `WorkerGroup` stops its workers earlier, and they then wait for the interruption.
+ * time.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
@@ -44,27 +43,34 @@ const whenClockStops = Effect.fnUntraced(function*(clock: Clock.Clock) {
   for (let before = -1; Monotonic.nowOf(clock) !== before; yield* realSecond) before = Monotonic.nowOf(clock)
 })
 
-/** A `take` in a finalizer joins no group, because no interruption would end its wait. */
-const currentGroup = Effect.withFiber((fiber) => {
-  const isUninterruptible = Predicate.hasProperty(fiber, "interruptible") && fiber.interruptible === false
-  return Effect.succeed(isUninterruptible ? undefined : fiber.getRef(WorkerGroup.Current))
-})
-
 /** Runs a worker's loop, and delays a shutdown by up to `millis` milliseconds while the loop is inside its gate. */
 export const graceful = <A, E, R>(
   millis: number,
   loop: (gate: Gate) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.gen(function*() {
-    const group = yield* currentGroup
-    if (group?.isStopping === true) return yield* Effect.never
     const [clock, scope] = [yield* Clock.Clock, Option.getOrUndefined(yield* Effect.serviceOption(Scope.Scope))]
     const isOutside = Latch.makeUnsafe(true)
     const self = yield* Effect.fiberId
     let [isStopping, isShutdown] = [false, false]
+    const group = yield* WorkerGroup.Current
+    /** Since when the group has waited for the running work. That time counts towards `millis`. */
+    let awaitedSince: number | undefined
+    const finish = (since: number) => {
+      const now = Monotonic.nowOf(clock)
+      return Effect.raceAllFirst([isOutside.await, Effect.sleep(since + millis - now), whenClockStops(clock)])
+    }
+    const worker: WorkerGroup.Worker = {
+      isBusy: () => !isOutside.isOpen(),
+      finish: Effect.suspend(() => finish(awaitedSince ??= Monotonic.nowOf(clock))).pipe(
+        Effect.provideService(Clock.Clock, clock)
+      )
+    }
     const enter: Effect.Effect<void> = Effect.suspend(() => {
       if (!isOutside.isOpen()) return Effect.void
       if (isStopping) return Effect.never
+      if (group?.mayStart.isOpen() === false) return Effect.andThen(group.mayStart.await, enter)
+      awaitedSince = undefined
       const wait = ((scope && closingSince.get(scope)) ?? -Infinity) + maxClosingMillis - Monotonic.nowOf(clock)
       return wait > 0 ? Effect.delay(enter, wait) : Effect.asVoid(isOutside.close)
     })
@@ -75,8 +81,7 @@ export const graceful = <A, E, R>(
       const now = Monotonic.nowOf(clock)
       const since = (scope && closingSince.get(scope)) ?? now
       if (scope?.state._tag === "Closed") closingSince.set(scope, since)
-      if (isOutside.isOpen()) return Effect.void
-      return Effect.raceAllFirst([isOutside.await, Effect.sleep(since + millis - now), whenClockStops(clock)])
+      return isOutside.isOpen() ? Effect.void : finish(awaitedSince ?? since)
     }
     const gate: Gate = {
       enter,
@@ -84,25 +89,19 @@ export const graceful = <A, E, R>(
       isStopping: () => isStopping,
       isShutdown: () => isShutdown
     }
-    // A `take` inside a handler is part of the running work, so the group must not stop it.
+    // A `take` inside a handler is part of the running work, so the group must not pause it.
     const run = Effect.provideService(loop(gate), WorkerGroup.Current, undefined)
     return yield* Effect.uninterruptibleMask(Effect.fnUntraced(function*(restore) {
       const fiber = yield* Effect.forkChild(Effect.ensuring(restore(run), gate.leave), {
         startImmediately: true,
         uninterruptible: "inherit"
       })
-      // The loop may also have ended by interrupting itself.
-      const stop = (by: ReadonlySet<number>) =>
-        fiber.pollUnsafe() === undefined ? Effect.andThen(drain(by), Fiber.interrupt(fiber)) : Effect.void
-      if (group !== undefined) {
-        const shutDown = Effect.provideService(Effect.suspend(() => stop(new Set([self]))), Clock.Clock, clock)
-        fiber.addObserver(group.add({ isBusy: () => !isOutside.isOpen(), stop: shutDown }))
-      }
-      const result = Effect.flatMap(
-        Fiber.await(fiber),
-        (exit): Effect.Effect<A, E> => isStopping && Exit.hasInterrupts(exit) ? Effect.never : exit
+      if (group !== undefined) fiber.addObserver(group.add(worker))
+      return yield* Effect.onInterrupt(
+        restore(Fiber.join(fiber)),
+        // The loop may also have ended by interrupting itself.
+        (by) => fiber.pollUnsafe() === undefined ? Effect.andThen(drain(by), Fiber.interrupt(fiber)) : Effect.void
       )
-      return yield* Effect.onInterrupt(restore(result), stop)
     }))
   })
 
