@@ -70,7 +70,10 @@ export class Link {
           else this.#accept(yield* Schema.decodeEffect(Hello)(frame), handlers)
         }
       }
-    }).pipe(Effect.catch((error) => Effect.sync(() => this.close("Absent", String(error)))), Effect.scoped)
+    }).pipe(
+      Effect.catch((error) => Effect.sync(() => this.close("Absent", `the connection has ended (${error.message})`))),
+      Effect.scoped
+    )
   }
 
   /** Writes to the WebSocket directly, because the writer of `Socket` does not report how much is queued. */

@@ -66,6 +66,25 @@ it.live("finds a database that is in use, or was copied without its lock file", 
     assert.include(yield* refusal, "a.db")
   }))
 
+it.live.each([
+  { where: "under another ID", node: "web", first: (directory: string) => sqlite(directory, "node.db") },
+  {
+    where: "in a subdirectory",
+    node: "n1",
+    first: (directory: string) => FileStorage.layer({ directory: join(directory, "log") })
+  },
+  {
+    where: "in a subdirectory's database",
+    node: "n1",
+    first: (directory: string) => sqlite(directory, "n1", "node.db")
+  }
+])("refuses to hide a log $where", ({ first, node }) =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    yield* open(first(directory), 1)
+    assert.include((yield* Effect.flip(open(inNode(directory), 2, node))).message, "would hide the data")
+  }))
+
 it.live("starts beside other nodes and an application's database", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
@@ -73,13 +92,12 @@ it.live("starts beside other nodes and an application's database", () =>
     database.exec("CREATE TABLE facts (name TEXT)")
     database.close()
     const neighbours = [
-      open(sqlite(directory, "a.db"), 1, "n2"),
-      open(sqlite(directory, "b.db"), 2, "n2"),
-      open(FileStorage.layer({ directory: join(directory, "n1") }), 3),
+      open(FileStorage.layer({ directory: join(directory, "n4") }), 3, "n4"),
       open(inNode(directory, MemoryStorage.layer), 4),
       open(inNode(directory, MemoryStorage.layer), 5),
       open(inNode(directory), 6),
-      open(sqlite(directory, "c.db"), 7, "n3")
+      open(sqlite(directory, "a.db"), 1, "n2"),
+      open(sqlite(directory, "b.db"), 2, "n2")
     ]
     assert.deepStrictEqual((yield* Effect.all(neighbours)).flatMap(({ logged }) => logged), [])
   }))

@@ -47,26 +47,34 @@ interface Search {
   readonly node: string
   readonly isNew: boolean
   readonly own?: Log
+  /** Whether this is the directory of a `RaftNode`, which it shares with no other node. */
+  readonly isExclusive?: boolean
   /** A directory whose databases may belong to unrelated programs, which often use the same node ID. */
   readonly sharedPlace?: string | undefined
 }
 
-const othersIn = (directory: string, { isNew, node, own, sharedPlace }: Search): ReadonlyArray<Found> => {
+const othersIn = (
+  directory: string,
+  { isExclusive = false, isNew, node, own, sharedPlace }: Search
+): ReadonlyArray<Found> => {
   const isOther = (path: string) => own === undefined || !isSame(path, own.path)
   const logs = placesIn(directory).flatMap((place) => [
     ...isOther(place) ? FindLogs.filesIn(place) : [],
     ...place === sharedPlace ? [] : FindLogs.databasesIn(place, isOther, isNew)
   ])
+  const isOwner = (owner: string | undefined) => owner === node || hostOf(owner ?? "") === node
+  // A restore writes one subdirectory per node, and a program on the separate layers may have chosen any name.
+  const nested = isExclusive && isNew ? FindLogs.below(directory, isOther).filter(({ owner }) => isOwner(owner)) : []
   // Regardless of its owner, a log in a directory hides the one in its `raft` from `RaftNode` and the CLI.
   const conflicts = ({ owner = node, storage }: Log) =>
-    owner === node || hostOf(owner) === node || (storage === "FileStorage" && own?.storage !== "SqliteStorage")
+    isExclusive || isOwner(owner) || (storage === "FileStorage" && own?.storage !== "SqliteStorage")
   const marker: Found = { storage: "Marker", path: join(directory, markerName) }
-  return [...logs.filter(conflicts), ...existsSync(marker.path) ? [marker] : []]
+  return [...logs.filter(conflicts), ...nested, ...existsSync(marker.path) ? [marker] : []]
 }
 
 /** Whether the directory has a log of this node, or the marker of one. */
 export const existIn = (directory: string, node: string): boolean =>
-  othersIn(directory, { node, isNew: true }).length > 0
+  othersIn(directory, { node, isNew: true, isExclusive: true }).length > 0
 
 const describe = ({ path, storage }: Found) =>
   storage === "Marker"
@@ -75,8 +83,8 @@ const describe = ({ path, storage }: Found) =>
 
 const refuse = (path: string, others: ReadonlyArray<Found>) => {
   const detail = `a new log would hide the data in ${others.map(describe).join(" and in ")}. ` +
-    "To use that data, start the node with that storage (the `storage` option of `RaftNode`). To move the data, take " +
-    "a backup there and restore it into an empty directory. To start without it, use an empty directory"
+    "To use that data, start the node with the storage and directory that wrote it. To move the data, take a " +
+    "backup there, and restore it. To start without it, or if that storage was emptied, use an empty directory"
   return others.length === 0 ? Effect.void : Effect.fail(failed("open", path, new Error(detail)))
 }
 
@@ -104,7 +112,7 @@ export const guardBackend = (storage: Storage["Service"], own: Log): Storage["Se
     const sharedPlace = own.storage === "SqliteStorage" ? place : undefined
     const found = [place, ...basename(place) === "raft" ? [dirname(place)] : []]
       .flatMap((directory) => othersIn(directory, { ...search, sharedPlace }))
-      .concat(host === undefined ? [] : othersIn(host.directory, search))
+      .concat(host === undefined ? [] : othersIn(host.directory, { ...search, isExclusive: true }))
     const others = [...new Map(found.map((log) => [log.path, log])).values()]
     if (isNew) yield* refuse(own.path, others)
     const loaded = yield* storage.open(identity)
@@ -133,7 +141,7 @@ export const guardNode = (storage: Storage["Service"], directory: string, isVola
     if (own === undefined) {
       // A refused storage stays empty, so the next start is refused too.
       const isNew = loaded.hardState.term === 0 && loaded.log.last === 0
-      const others = withoutOwnMarker(othersIn(directory, { node: identity.node, isNew }), loaded)
+      const others = withoutOwnMarker(othersIn(directory, { node: identity.node, isNew, isExclusive: true }), loaded)
       yield* isNew ? refuse(directory, others) : logIgnored(where, others)
     }
     const isVisible = own !== undefined && placesIn(directory).some((place) => isSame(place, placeOf(own)))

@@ -78,3 +78,8 @@ export const databasesIn = (directory: string, isCandidate: (path: string) => bo
   namesIn(directory).map((name) => join(directory, name)).filter(isCandidate).flatMap((path) =>
     ifReadable(() => databaseAt(realPathOf(path), isThorough)) ?? []
   )
+
+/** The logs in the direct subdirectories, apart from `raft` and the archives of a log. */
+export const below = (directory: string, isCandidate: (path: string) => boolean): ReadonlyArray<Log> =>
+  namesIn(directory).filter((name) => name !== "raft" && !name.endsWith("archive")).map((name) => join(directory, name))
+    .filter(isCandidate).flatMap((place) => filesIn(place).concat(databasesIn(place, isCandidate, false)))
