@@ -25,7 +25,7 @@ export const taskPages: Readonly<Record<string, number>> = {
   "sql-jobs": 950,
   orms: 950,
   testing: 1450,
-  bundlers: 900,
+  bundlers: 950,
   "upgrading-services": 2550,
   deploy: 1000,
   operating: 1150,

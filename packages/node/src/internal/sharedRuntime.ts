@@ -71,9 +71,7 @@ class Generation<R, E> {
   }
 
   readonly dispose: Effect.Effect<void> = Effect.uninterruptible(Effect.suspend(() => {
-    // Disposal interrupts the pending calls, and one of them may belong to a running job.
-    const jobs = this.workers.isBusy ? Effect.raceFirst(this.settled, this.workers.finish) : Effect.void
-    const stop = Effect.ensuring(Effect.andThen(jobs, this.runtime.disposeEffect), this.awaitPrevious)
+    const stop = Effect.ensuring(this.workers.stopBefore(this.runtime.disposeEffect), this.awaitPrevious)
     const context = this.runtime.cachedContext
     if (context === undefined || this.closing !== undefined) return stop
     this.closing = ManagedRuntime.make(Layer.succeedContext(context))

@@ -108,18 +108,36 @@ it("interrupts pending calls immediately if no job runs, before it releases the 
 })
 
 it("keeps a worker running for the finalizers above it", async () => {
+  vi.useFakeTimers()
   const done = Latch.makeUnsafe()
   const queue = PersistedQueue.make({ name: "last", schema: Schema.Int })
-  const flush = Effect.flatMap(queue, ({ offer }) => Effect.andThen(offer(1), Effect.timeoutOption(done.await, 1000)))
+  const flush = Effect.flatMap(queue, ({ offer }) => Effect.andThen(offer(1), Effect.timeoutOption(done.await, 2000)))
   const layer = Layer.effectDiscard(Effect.addFinalizer(() => Effect.orDie(flush))).pipe(
     Layer.provide(QueueWorker.make({ queue, execute: (): Promise<boolean> => runtime.runPromise(done.open) })),
     Layer.provide(PersistedQueue.layer),
     Layer.provide(PersistedQueue.layerStoreMemory)
   )
   const runtime = RaftNode.runtime("finalizer", layer)
-  await runtime.context()
-  await runtime.dispose()
+  await Promise.all([runtime.context(), vi.advanceTimersByTimeAsync(100)])
+  await Promise.all([runtime.dispose(), vi.advanceTimersByTimeAsync(3000)])
   assert.isTrue(done.isOpen())
+})
+
+it("releases no layer during a job, and starts no further job", async () => {
+  vi.useFakeTimers()
+  const events: Array<string> = []
+  const after = (millis: number, event: string) => Effect.delay(Effect.sync(() => events.push(event)), millis)
+  const queue = PersistedQueue.make({ name: "two", schema: Schema.Int })
+  const layer = Layer.effectDiscard(Effect.addFinalizer(() => after(20, "released"))).pipe(
+    Layer.provide(QueueWorker.make({ queue, execute: (job) => after(500, `job ${job}`) })),
+    Layer.provideMerge(PersistedQueue.layer),
+    Layer.provide(PersistedQueue.layerStoreMemory)
+  )
+  const runtime = RaftNode.runtime("order", layer)
+  const offers = runtime.runPromise(Effect.flatMap(queue, ({ offer }) => Effect.all([offer(1), offer(2)])))
+  await Promise.all([offers, vi.advanceTimersByTimeAsync(100)])
+  await Promise.all([runtime.dispose(), vi.advanceTimersByTimeAsync(3000)])
+  assert.deepStrictEqual(events, ["job 1", "released"])
 })
 
 it("gives a job's call the worker's `shutdownTimeout`, and no more", async () => {

@@ -1,6 +1,6 @@
 /**
- * The queue workers, cron jobs and outboxes of one runtime. Its owner cannot see who has made a call, so it asks the
- * group whether a running job may depend on it.
+ * The queue workers, cron jobs and outboxes of one runtime. A handler may use any service through the runtime, so the
+ * running work must finish before the first layer is released.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -11,6 +11,9 @@ export interface Worker {
   /** Waits for the running work, for at most its `shutdownTimeout`. */
   readonly finish: Effect.Effect<void>
 }
+
+/** A finalizer may offer a job and wait for it. Workers therefore resume if a release takes this many milliseconds. */
+const resumeDelay = 1000
 
 export class WorkerGroup {
   private readonly workers = new Set<Worker>()
@@ -26,12 +29,16 @@ export class WorkerGroup {
     return () => void this.workers.delete(worker)
   }
 
-  /** Waits for the running work. No other starts meanwhile. */
-  readonly finish: Effect.Effect<void> = Effect.acquireUseRelease(
-    this.mayStart.close,
-    () => Effect.forEach([...this.workers], ({ finish }) => finish, { concurrency: "unbounded", discard: true }),
-    () => this.mayStart.open
-  )
+  /** Waits for the running work, and then runs `release`. No new work starts, unless `release` seems to wait for it. */
+  stopBefore(release: Effect.Effect<void>): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      yield* this.mayStart.close
+      const busy = [...this.workers].filter((worker) => worker.isBusy())
+      yield* Effect.forEach(busy, ({ finish }) => finish, { concurrency: "unbounded", discard: true })
+      const resuming = Effect.andThen(Effect.delay(this.mayStart.open, resumeDelay), Effect.never)
+      yield* Effect.raceFirst(Effect.uninterruptible(release), resuming)
+    })
+  }
 }
 
 /** The group that a worker joins when it starts. */

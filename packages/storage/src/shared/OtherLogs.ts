@@ -84,7 +84,7 @@ const describe = ({ path, storage }: Found) =>
 const refuse = (path: string, others: ReadonlyArray<Found>) => {
   const detail = `a new log would hide the data in ${others.map(describe).join(" and in ")}. ` +
     "To use that data, start the node with the storage and directory that wrote it. To move the data, take a " +
-    "backup there, and restore it. To start without it, or if that storage was emptied, use an empty directory"
+    "backup there, and restore it. To start without it, move it out of the directory"
   return others.length === 0 ? Effect.void : Effect.fail(failed("open", path, new Error(detail)))
 }
 
