@@ -42,6 +42,7 @@ export type {
 /**
  * A key range from `from` (inclusive) to `to` (exclusive). Either bound may be a prefix of an array key: `[time]` sorts
  * before every `[time, name]`. `isBackwards` only reverses the iteration order, so `from` is still the lower bound.
+ * `prefix` narrows the range to the keys that start with it: `["a"]` matches `["a", 1]`, but not `["ab", 1]`.
  *
  * @category models
  * @since 0.3.0
@@ -114,12 +115,11 @@ export const isEmpty = <K extends Key, V>(self: SortedMap<K, V>): boolean => sel
  * @since 0.3.0
  */
 export const get: {
-  <K extends Key>(key: K): <V>(self: SortedMap<K, V>) => Option.Option<V>
+  <K extends Key>(key: K): <V, All extends Key = K>(self: SortedMap<All, V>) => Option.Option<V>
   <K extends Key, V>(self: SortedMap<K, V>, key: K): Option.Option<V>
 } = dual(2, <K extends Key, V>({ root }: SortedMap<K, V>, key: K): Option.Option<V> => {
-  const { keys, values } = Btree.leafFor(root, key)
-  const index = Btree.countBefore(keys, key)
-  return Btree.isAt(keys, index, key) ? Option.some(values[index] as V) : Option.none()
+  const entry = Btree.find(root, key)
+  return entry === undefined ? Option.none() : Option.some(entry[1])
 })
 
 /**
@@ -129,7 +129,7 @@ export const get: {
  * @since 0.3.0
  */
 export const has: {
-  <K extends Key>(key: K): <V>(self: SortedMap<K, V>) => boolean
+  <K extends Key>(key: K): <V, All extends Key = K>(self: SortedMap<All, V>) => boolean
   <K extends Key, V>(self: SortedMap<K, V>, key: K): boolean
 } = dual(2, <K extends Key, V>(self: SortedMap<K, V>, key: K): boolean => Option.isSome(get(self, key)))
 
@@ -188,12 +188,14 @@ export const countBefore: {
  * @since 0.3.0
  */
 export const set: {
-  <K extends Key, V>(key: K, value: V): (self: SortedMap<K, V>) => SortedMap<K, V>
+  <K extends Key, V>(
+    key: K,
+    value: V
+  ): <All extends Key = K, A = V>(self: SortedMap<All, A>) => SortedMap<All | K, A | V>
   <K extends Key, V>(self: SortedMap<K, V>, key: K, value: V): SortedMap<K, V>
 } = dual(
   3,
-  <K extends Key, V>(self: SortedMap<K, V>, key: K, value: V): SortedMap<K, V> =>
-    withRoot(self, Btree.set(self.root, key, value))
+  <K extends Key, V>(self: SortedMap<K, V>, key: K, value: V): SortedMap<K, V> => self.with(key, value)
 )
 
 /**
@@ -203,12 +205,9 @@ export const set: {
  * @since 0.3.0
  */
 export const remove: {
-  <K extends Key>(key: K): <V>(self: SortedMap<K, V>) => SortedMap<K, V>
+  <K extends Key>(key: K): <V, All extends Key = K>(self: SortedMap<All, V>) => SortedMap<All, V>
   <K extends Key, V>(self: SortedMap<K, V>, key: K): SortedMap<K, V>
 } = dual(
   2,
-  <K extends Key, V>(self: SortedMap<K, V>, key: K): SortedMap<K, V> => withRoot(self, Btree.remove(self.root, key))
+  <K extends Key, V>(self: SortedMap<K, V>, key: K): SortedMap<K, V> => self.without(key)
 )
-
-const withRoot = <K extends Key, V>(self: SortedMap<K, V>, root: Btree.Node<K, V>): SortedMap<K, V> =>
-  root === self.root ? self : new Sorted.SortedMap(root)

@@ -105,3 +105,28 @@ describe("a sorted map", () => {
     assert.isAbove(map.size, 600)
   })
 })
+
+it("a prefix selects the strings or arrays that start with it", () => {
+  const keys: ReadonlyArray<SortedMap.Key> = [
+    "a",
+    "ab",
+    "a\uffff",
+    "a\uffffz",
+    "b",
+    ["a"],
+    ["a", 1],
+    ["a", [2]],
+    ["ab"]
+  ]
+  const map = SortedMap.fromIterable(keys.map((key, at) => [key, at]))
+  const found = (range: SortedMap.Range) => Array.from(SortedMap.range(map, range), ([, at]) => at)
+  assert.deepStrictEqual(found({ prefix: "" }), [0, 1, 2, 3, 4])
+  assert.deepStrictEqual(found({ prefix: "a\uffff" }), [2, 3])
+  assert.deepStrictEqual(found({ prefix: "a", from: "ab", to: "z" }), [1, 2, 3])
+  assert.deepStrictEqual(found({ prefix: ["a"], isBackwards: true }), [7, 6, 5])
+})
+
+it("takes literal keys in a pipeline", () => {
+  const map = SortedMap.make<string, number>(["a", 1]).pipe(SortedMap.set("b", 2), SortedMap.remove("a"))
+  assert.deepStrictEqual([map.pipe(SortedMap.get("b")), map.pipe(SortedMap.has("a"))], [Option.some(2), false])
+})

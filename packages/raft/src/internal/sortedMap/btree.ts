@@ -8,7 +8,7 @@ import * as Hash from "effect/Hash"
 import { compare, type Key } from "./keyOrder.ts"
 
 /** The maximum number of entries or children in a node. */
-const maxWidth = 32
+export const maxWidth = 32
 
 /** A node with fewer entries or children is merged with a sibling. */
 const minWidth = 8
@@ -76,7 +76,7 @@ export const countBefore = <K extends Key>(keys: ReadonlyArray<K>, key: Key): nu
   return low
 }
 
-export const isAt = <K extends Key>(keys: ReadonlyArray<K>, index: number, key: Key): boolean => {
+const isAt = <K extends Key>(keys: ReadonlyArray<K>, index: number, key: Key): boolean => {
   const found = keys[index]
   return found !== undefined && compare(found, key) === 0
 }
@@ -88,8 +88,16 @@ const childFor = <K extends Key>({ keys }: Branch<K, unknown>, key: Key): number
 }
 
 /** Returns the leaf that would contain `key`. */
-export const leafFor = <K extends Key, V>(node: Node<K, V>, key: Key): Leaf<K, V> =>
+const leafFor = <K extends Key, V>(node: Node<K, V>, key: Key): Leaf<K, V> =>
   node instanceof Leaf ? node : leafFor(node.children[childFor(node, key)] ?? new Leaf<K, V>([], []), key)
+
+/** Returns the stored key, which may be another object than `key`, and its value. */
+export const find = <K extends Key, V>(root: Node<K, V>, key: Key): [K, V] | undefined => {
+  const { keys, values } = leafFor(root, key)
+  const index = countBefore(keys, key)
+  // The casts are safe, because the index is within the bounds of both arrays.
+  return isAt(keys, index, key) ? [keys[index] as K, values[index] as V] : undefined
+}
 
 /** Returns the number of keys in the tree that are less than `key`. */
 export const rankOf = <K extends Key, V>(node: Node<K, V>, key: Key): number => {

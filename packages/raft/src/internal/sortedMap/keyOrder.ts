@@ -19,8 +19,9 @@ const compareMixed = (one: Key, other: Key): number =>
   kindOf(one) - kindOf(other) || Number(Number.isNaN(one)) - Number(Number.isNaN(other))
 
 const compareArrays = (one: ReadonlyArray<Key>, other: ReadonlyArray<Key>): number => {
-  for (const [index, element] of one.entries()) {
-    const opposite = other[index]
+  let index = 0
+  for (const element of one) {
+    const opposite = other[index++]
     if (opposite === undefined) return 1
     const order = compare(element, opposite)
     if (order !== 0) return order
@@ -30,10 +31,45 @@ const compareArrays = (one: ReadonlyArray<Key>, other: ReadonlyArray<Key>): numb
 
 const kinds = ["boolean", "number", "bigint", "string", "object"]
 
+/** Sorts after every key. It occurs only in bounds, never in a map. */
+const top: Key = Object(() => {})
+
 const kindOf = (key: Key): number => {
+  if (key === top) return kinds.length
   const kind = kinds.indexOf(typeof key)
   if (kind >= 0 && key !== null) return kind
   throw new TypeError(
     `a SortedMap key must be a number, a string, a boolean or an array of these, but got ${String(key)}`
   )
+}
+
+export const isKey = (value: unknown): value is Key =>
+  Array.isArray(value) ? value.every(isKey) : typeof value !== "object" && kinds.includes(typeof value)
+
+/** Returns the exclusive upper bound of the strings or arrays that start with `prefix`. */
+export const endOf = (prefix: string | ReadonlyArray<Key>): Key => {
+  if (typeof prefix !== "string") return [...prefix, top]
+  let last = prefix.length - 1
+  while (prefix.charCodeAt(last) === 0xffff) last--
+  // The empty array is the first key after all strings.
+  return last < 0 ? [] : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1)
+}
+
+/** The greater of two lower bounds, of which the first may be absent. */
+export const max = (one: Key | undefined, other: Key): Key => one !== undefined && compare(one, other) > 0 ? one : other
+
+/** The lesser of two upper bounds, of which the first may be absent. */
+export const min = (one: Key | undefined, other: Key): Key => one !== undefined && compare(one, other) < 0 ? one : other
+
+/** A text that two keys share exactly if they compare as equal. */
+const textOf = (key: Key): string => {
+  if (typeof key === "object") return `[${key.map(textOf).join()}]`
+  return typeof key === "string" ? `${key.length}:${key}` : `${typeof key} ${key}`
+}
+
+/** Returns a constant-time test for whether a key equals one of these. */
+export const membershipOf = (keys: ReadonlyArray<Key>): (key: Key) => boolean => {
+  const idOf = keys.some((key) => typeof key === "object") ? textOf : (key: Key) => key
+  const ids = new Set<Key>(keys.map(idOf))
+  return (key) => ids.has(idOf(key))
 }

@@ -49,10 +49,13 @@ const childrenOf = (nodes: Nodes): Children => {
 const entriesOf = (nodes: Nodes): Entries => {
   const [first, second] = nodes
   if (first !== undefined && second === undefined && !(first instanceof Branch)) return first
-  return {
-    keys: nodes.flatMap(({ keys }) => keys),
-    values: nodes.flatMap((node) => node instanceof Branch ? [] : node.values)
+  // `flatMap` would be several times slower, which matters once a table has been rebuilt.
+  const all = { keys: new Array<Key>(), values: new Array<unknown>() }
+  for (const node of nodes) {
+    all.keys.push(...node.keys)
+    if (!(node instanceof Branch)) all.values.push(...node.values)
   }
+  return all
 }
 
 /**
@@ -81,11 +84,14 @@ const nextCommon = (
   found: ReadonlyArray<Key>,
   start: number
 ): readonly [to: number, end: number] => {
-  for (const [index, key] of found.slice(start + 1).entries()) {
-    const to = old.indexOf(key, from)
-    if (to >= 0) return [to, start + 1 + index]
+  for (let to = from, end = start + 1;;) {
+    const [one, other] = [old[to], found[end]]
+    if (one === undefined || other === undefined) return [old.length, found.length]
+    const order = compare(one, other)
+    if (order === 0) return [to, end]
+    if (order < 0) to++
+    else end++
   }
-  return [old.length, found.length]
 }
 
 /** Compares the entries of two leaves. Skips the common prefix and suffix, which hold nearly all entries. */

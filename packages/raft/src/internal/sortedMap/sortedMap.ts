@@ -3,34 +3,55 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Hash from "effect/Hash"
 import { type Inspectable, NodeInspectSymbol, toJson } from "effect/Inspectable"
-import { type Pipeable, pipeArguments } from "effect/Pipeable"
+import * as Pipeable from "effect/Pipeable"
 import * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaParser from "effect/SchemaParser"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as Btree from "./btree.ts"
-import { compare, type Key } from "./keyOrder.ts"
+import { compare, endOf, type Key, max, min } from "./keyOrder.ts"
 
 export interface Range {
   /** The inclusive lower bound. Default: unbounded. */
   readonly from?: Key | undefined
   /** The exclusive upper bound. Default: unbounded. */
   readonly to?: Key | undefined
+  /** Only the strings that start with this string, or the arrays that start with these elements. */
+  readonly prefix?: string | ReadonlyArray<Key> | undefined
   /** Iterates in descending key order. Default: `false`. */
   readonly isBackwards?: boolean | undefined
 }
 
 /** An immutable map sorted by key. Two maps are equal if their entries are equal. */
-export class SortedMap<K extends Key, out V> implements Iterable<[K, V]>, Equal.Equal, Pipeable, Inspectable {
+export class SortedMap<K extends Key, out V> extends Pipeable.Class
+  implements Iterable<[K, V]>, Equal.Equal, Inspectable
+{
   /** @internal */
   readonly root: Btree.Node<K, V>
 
   constructor(root: Btree.Node<K, V>) {
+    super()
     this.root = root
   }
 
   get size(): number {
     return this.root.size
+  }
+
+  /**
+   * A `Table` overrides this and `without`, to update its indexes.
+   *
+   * @internal
+   */
+  with(key: K, value: V): SortedMap<K, V> {
+    const root = Btree.set(this.root, key, value)
+    return root === this.root ? this : new SortedMap(root)
+  }
+
+  /** @internal */
+  without(key: K): SortedMap<K, V> {
+    const root = Btree.remove(this.root, key)
+    return root === this.root ? this : new SortedMap(root)
   }
 
   [Symbol.iterator](): IterableIterator<[K, V]> {
@@ -55,16 +76,12 @@ export class SortedMap<K extends Key, out V> implements Iterable<[K, V]>, Equal.
     return this.toJSON()
   }
 
-  toString(): string {
+  override toString(): string {
     return `SortedMap(${JSON.stringify(Array.from(this, toJson))})`
   }
 
   toJSON(): unknown {
     return { _id: "SortedMap", values: Array.from(this, toJson) }
-  }
-
-  pipe() {
-    return pipeArguments(this, arguments)
   }
 }
 
@@ -79,8 +96,11 @@ export const fromIterable = <K extends Key, V>(entries: Iterable<readonly [K, V]
 /** Iterates over the entries in a key range, in order. */
 export function* within<K extends Key, V>(
   { root }: SortedMap<K, V>,
-  { from, isBackwards = false, to }: Range
+  range: Range
 ): Generator<[K, V], void> {
+  const { isBackwards = false, prefix } = range
+  const from = prefix === undefined ? range.from : max(range.from, prefix)
+  const to = prefix === undefined ? range.to : min(range.to, endOf(prefix))
   for (const { keys, values } of Btree.leaves(root, isBackwards ? to : from, isBackwards)) {
     const start = from === undefined ? 0 : Btree.countBefore(keys, from)
     const end = to === undefined ? keys.length : Btree.countBefore(keys, to)
@@ -97,18 +117,36 @@ export function* within<K extends Key, V>(
 /** The schema's identifier, by which `chunkPlan.ts` recognizes it. */
 export const schemaId = "effect-raft/schema/SortedMap"
 
-type KeySchema = Schema.Codec<Key, Key>
-type Constraint = Schema.Codec<unknown, unknown>
+export type KeySchema = Schema.Codec<Key, Key>
+export type Constraint = Schema.Codec<unknown, unknown>
 
 export const schema = <K extends KeySchema, V extends Constraint>(key: K, value: V) =>
-  Schema.declareConstructor<SortedMap<K["Type"], V["Type"]>, SortedMap<K["Encoded"], V["Encoded"]>>()(
+  schemaOf<SortedMap<K["Type"], V["Type"]>, K, V>(key, value, {
+    is: (input) => input instanceof SortedMap,
+    of: (map) => map,
+    annotations: { expected: "SortedMap" }
+  })
+
+/** How a schema recognizes and creates a `SortedMap`, or its subclass `A`. */
+interface Class<A> {
+  readonly is: (value: unknown) => value is SortedMap<Key, unknown>
+  readonly of: (map: SortedMap<Key, unknown>) => A
+  readonly annotations: Readonly<Record<string, unknown>>
+}
+
+export const schemaOf = <A extends SortedMap<Key, unknown>, K extends KeySchema, V extends Constraint>(
+  key: K,
+  value: V,
+  { annotations, is, of }: Class<A>
+) =>
+  Schema.declareConstructor<A, SortedMap<K["Encoded"], V["Encoded"]>>()(
     [key, value],
     ([key, value]) => {
       const parse = SchemaParser.decodeUnknownEffect(Schema.Array(Schema.Tuple([key, value])))
       return (input, ast, options) =>
-        input instanceof SortedMap
+        is(input)
           ? Effect.mapBothEager(parse(Array.from(input), options), {
-            onSuccess: fromIterable,
+            onSuccess: (entries) => of(fromIterable(entries)),
             onFailure: (issue) =>
               new SchemaIssue.Composite(ast, [new SchemaIssue.Pointer(["entries"], issue)], input, options)
           })
@@ -116,11 +154,14 @@ export const schema = <K extends KeySchema, V extends Constraint>(key: K, value:
     },
     {
       representation: { id: schemaId, payload: null },
-      expected: "SortedMap",
+      ...annotations,
       toCodec: ([key, value]) =>
         Schema.link<SortedMap<K["Encoded"], V["Encoded"]>>()(
           Schema.Array(Schema.Tuple([key, value])),
-          SchemaTransformation.transform({ decode: fromIterable, encode: (map) => Array.from(map) })
+          SchemaTransformation.transform({
+            decode: (entries): SortedMap<K["Encoded"], V["Encoded"]> => of(fromIterable(entries)),
+            encode: (map) => Array.from(map)
+          })
         )
     }
   )

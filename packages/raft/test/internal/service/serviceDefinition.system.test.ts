@@ -7,7 +7,7 @@ import { join } from "node:path"
 
 const service = `
 import { Effect, Layer, Schema } from "effect"
-import { Replicated } from "effect-raft"
+import { Replicated, Table } from "effect-raft"
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,
   commands: { Add: Replicated.command({ success: Schema.String }) },
@@ -15,6 +15,10 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
 }) {
   static readonly layer = Counter.toLayer(0, { Add: (total) => [total, ""] })
 }
+const table = Table.empty(Table.schema(Schema.Int, Schema.String, {
+  indexes: { byName: (name) => [name], bySize: (name) => [name.length] },
+  unique: ["byName"]
+}))
 `
 
 const [tuple, hint] = ["[state: number, reply: string]", "not a Layer: pass it to RaftNode.layer"]
@@ -23,7 +27,12 @@ const mistakes = [
   ["Counter.toLayer(0, { Add: (total) => total })", tuple],
   ["Counter.toLayer(0, { Add: (total) => { return [total, 1] } })", tuple],
   ["Effect.void.pipe(Effect.provide(Counter.layer))", hint],
-  ["Layer.provide(Layer.empty, Counter.layer)", hint]
+  ["Layer.provide(Layer.empty, Counter.layer)", hint],
+  [`Table.set(table, 1, "a")`, "use trySet or tryModify"],
+  [`Table.first(table, "byNam", {})`, `'"byName" | "bySize"'`],
+  [`Table.first(table, "byName", { prefix: [1] })`, "'number' is not assignable to type 'string'"],
+  [`Table.due(table, "byName")`, `parameter of type '"bySize"'`],
+  [`table.pipe(Table.get("1"))`, "'string' is not assignable to parameter of type 'number'"]
 ] as const
 
 const flags = "--noEmit --strict --skipLibCheck --module nodenext --allowImportingTsExtensions --pretty false"

@@ -1,20 +1,39 @@
 /** Builds a collection from batches of decoded elements. */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
-import * as SortedMap from "../../../SortedMap.ts"
+import * as BulkLoad from "../../sortedMap/bulkLoad.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
+import { SortedMap } from "../../sortedMap/sortedMap.ts"
+import { Table } from "../../sortedMap/table.ts"
+import type { Index } from "../../sortedMap/tableIndex.ts"
 import type { Kind } from "../codec/schema/shape.ts"
 
-interface Collection {
-  readonly add: (elements: ReadonlyArray<unknown>) => void
-  readonly end: () => unknown
+interface Target {
+  readonly kind: Kind
+  /** Set if a `SortedMap` is a table. */
+  readonly indexes?: ReadonlyArray<Index> | undefined
+}
+
+/** `finish` replaces `end` for a collection that takes many steps to complete. */
+type Collection =
+  & { readonly add: (elements: ReadonlyArray<unknown>) => void }
+  & ({ readonly end: () => unknown } | { readonly finish: () => BulkLoad.Steps<unknown> })
+
+type SortedEntry = BulkLoad.Entry<Key, unknown>
+
+function* sorted(entries: ReadonlyArray<SortedEntry>, indexes: Target["indexes"]): BulkLoad.Steps<unknown> {
+  const root = yield* BulkLoad.load(entries)
+  if (indexes === undefined) return new SortedMap(root)
+  const table = new Table(root, indexes)
+  yield* table.buildIndexes()
+  return table
 }
 
 /** A map's codec returns key-value pairs. */
 type AnyPair = readonly [unknown, unknown]
 
 /** Creates an empty builder. */
-export const collect = (kind: Kind): Collection => {
+export const collect = ({ indexes, kind }: Target): Collection => {
   switch (kind) {
     case "Array": {
       const array: Array<unknown> = []
@@ -36,13 +55,11 @@ export const collect = (kind: Kind): Collection => {
       return { add, end: () => map === undefined ? HashMap.empty() : isMutating ? HashMap.endMutation(map) : map }
     }
     case "SortedMap": {
-      let map = SortedMap.empty<Key, unknown>()
+      const entries: Array<SortedEntry> = []
       const add = (elements: ReadonlyArray<unknown>) => {
-        for (const [key, value] of elements as ReadonlyArray<readonly [Key, unknown]>) {
-          map = SortedMap.set(map, key, value)
-        }
+        for (const entry of elements as ReadonlyArray<SortedEntry>) entries.push(entry)
       }
-      return { add, end: () => map }
+      return { add, finish: () => sorted(entries, indexes) }
     }
     case "HashSet": {
       let set = HashSet.empty<unknown>()
@@ -60,6 +77,13 @@ export const collect = (kind: Kind): Collection => {
       return { add: (elements) => elements.forEach((element) => set.add(element)), end: () => set }
     }
   }
+}
+
+/** Builds a collection in one step. */
+export const collectAll = (target: Target, elements: ReadonlyArray<unknown>): unknown => {
+  const collection = collect(target)
+  collection.add(elements)
+  return "end" in collection ? collection.end() : BulkLoad.withoutPauses(collection.finish())
 }
 
 /** The number of elements in a collection that `collect` has built. */

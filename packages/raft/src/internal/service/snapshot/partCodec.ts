@@ -15,7 +15,7 @@ import { isCollection } from "../codec/schema/isCollection.ts"
 import { hasField, isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { closestIn, type Codec, lossless } from "../codec/uncheckedCodec.ts"
 import { findDataChange, succeeds } from "../determinism/roundTripCheck.ts"
-import { collect } from "./collectionBuilder.ts"
+import { collectAll } from "./collectionBuilder.ts"
 
 type AST = SchemaAST.AST
 type Direction = keyof Codec
@@ -175,17 +175,13 @@ const ofArray = (shape: Of<"Array">, direction: Direction): (input: unknown) => 
       : mismatch()
 }
 
-const ofCollection = ({ key, kind, value }: Of<"Collection">, direction: Direction): Convert => {
+const ofCollection = ({ indexes, key, kind, value }: Of<"Collection">, direction: Direction): Convert => {
   const rest = value === undefined ? key : new SchemaAST.Arrays(false, [key, value], [])
   const convert = ofArray({ _tag: "Array", elements: [], rest }, direction)
   if (direction === "encode") {
     return (input) => isObject(input) && isCollection(input) ? convert([...input]) : mismatch()
   }
-  return (json) => {
-    const collection = collect(kind)
-    collection.add(convert(json))
-    return collection.end()
-  }
+  return (json) => collectAll({ kind, indexes }, convert(json))
 }
 
 /** Effect's codec converts the `Option` itself, and passes its value through. */

@@ -1,15 +1,26 @@
 /** The source text of the application's command handlers, with which the replay check notices an edit. */
+import type * as SchemaAST from "effect/SchemaAST"
 import { isChecked } from "../../machine/replayTrace.ts"
+import { indexesOf } from "../../sortedMap/table.ts"
+import { partsOf } from "../codec/schema/schemaAst.ts"
 import type { HostedService } from "../multiService.ts"
+
+/** The index functions of a state's tables. Any handler may read them, so they count as part of its source. */
+const indexSourcesOf = (state: SchemaAST.AST): string => {
+  const all = new Set([state])
+  for (const ast of all) for (const part of partsOf(ast)) all.add(part)
+  return [...all].flatMap((ast) => indexesOf(ast) ?? [])
+    .map(({ isUnique, keyOf, name }) => ` ${name} ${isUnique} ${String(keyOf)}`).join("")
+}
 
 /** The keys are display names. Each version of a command has its own, so a declared edit changes no source. */
 export const sourcesOf = (services: ReadonlyArray<HostedService>): ReadonlyMap<string, string> =>
   new Map(
     services.filter(({ described }) => isChecked(described.id)).flatMap((
-      { described: { commands, id }, due, handlers, onDue }
+      { described: { commands, id, state }, due, handlers, onDue }
     ) =>
       Object.entries(handlers).filter(([name]) => Object.hasOwn(commands, name))
         .concat(due === undefined ? [] : [["onDue", [due, onDue]]])
-        .map(([name, handler]) => [`${id}.${name}`, String(handler)] as const)
+        .map(([name, handler]) => [`${id}.${name}`, String(handler) + indexSourcesOf(state.ast)] as const)
     )
   )

@@ -1,0 +1,429 @@
+/**
+ * An immutable table: rows by primary key, with indexes, pages and expiry.
+ *
+ * Indexes are derived. A snapshot stores only the rows, so you can add or remove an index without a migration. An index
+ * function must be pure, and editing it is an edit of every command that reads the index.
+ *
+ * **Example** (Sessions by user and by expiry)
+ *
+ * ```ts
+ * const Sessions = Table.schema(Schema.String, Schema.Struct({ user: Schema.String, until: Schema.Finite }), {
+ *   indexes: { byUser: ({ user }) => [user], byExpiry: ({ until }) => [until] }
+ * })
+ * const sessions = Table.set(Table.empty(Sessions), "s1", { user: "ann", until: 500 })
+ * Table.page(sessions, "byUser", { prefix: ["ann"], limit: 20 })
+ * ```
+ *
+ * @since 0.8.0
+ */
+import { dual } from "effect/Function"
+import * as Iterable from "effect/Iterable"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import type * as Schema from "effect/Schema"
+import * as BulkLoad from "./internal/sortedMap/bulkLoad.ts"
+import type { Key } from "./internal/sortedMap/keyOrder.ts"
+import type { Constraint, KeySchema } from "./internal/sortedMap/sortedMap.ts"
+import { indexesOf, schema as schemaOf, Table } from "./internal/sortedMap/table.ts"
+import type * as TableIndex from "./internal/sortedMap/tableIndex.ts"
+import * as Queries from "./internal/sortedMap/tableQueries.ts"
+import * as SortedMap from "./SortedMap.ts"
+
+export type {
+  /**
+   * Rows in the order of their primary keys. Every getter of `SortedMap` accepts a table. Two tables are equal if their
+   * rows are equal.
+   *
+   * @category models
+   * @since 0.8.0
+   */
+  Table
+}
+
+/**
+ * A row's key in an index: a tuple of the values by which the index is ordered.
+ *
+ * @category models
+ * @since 0.8.0
+ */
+export type IndexKey = TableIndex.IndexKey
+
+/**
+ * A row's position in an index: its index key, followed by its primary key.
+ *
+ * @category models
+ * @since 0.8.0
+ */
+export type Cursor<K, Parts> = Parts extends IndexKey ? readonly [...Parts, K] : never
+
+type Prefix<A> = A extends readonly [...infer Rest, unknown] ? A | Prefix<readonly [...Rest]> : A | readonly []
+
+/**
+ * A range of an index. Each bound has the leading elements of a `Cursor`.
+ *
+ * @category models
+ * @since 0.8.0
+ */
+export interface Range<C> {
+  /** Only the rows whose index key starts with these elements. */
+  readonly prefix?: Prefix<C> | undefined
+  /** The inclusive lower bound. */
+  readonly from?: Prefix<C> | undefined
+  /** The exclusive upper bound. */
+  readonly to?: Prefix<C> | undefined
+  /** Reverses the order. `from` is still the lower bound. */
+  readonly isBackwards?: boolean | undefined
+}
+
+/**
+ * The options of `page`.
+ *
+ * @category models
+ * @since 0.8.0
+ */
+export interface PageOptions<C> extends Range<C> {
+  /** The maximum number of rows, a positive integer. */
+  readonly limit: number
+  /** The `next` of the previous page. */
+  readonly cursor?: C | null | undefined
+}
+
+/**
+ * The result of `page`.
+ *
+ * @category models
+ * @since 0.8.0
+ */
+export interface Page<K, V, C> {
+  /** The primary keys and rows, in the order of the index. */
+  readonly entries: Array<[K, V]>
+  /** The `cursor` for the following page, or null if this is the last. */
+  readonly next: C | null
+}
+
+/**
+ * The options of `expire` and `expired`.
+ *
+ * @category models
+ * @since 0.8.0
+ */
+export interface ExpiryOptions extends Queries.ExpiryOptions {}
+
+/**
+ * Why a row was rejected: another row has its key in a unique index.
+ *
+ * @category models
+ * @since 0.8.0
+ */
+export interface Conflict<K, U> {
+  /** The name of that index. */
+  readonly index: U
+  /** The primary key of the other row. */
+  readonly key: K
+}
+
+type WithoutUnique<U> = [U] extends [never] ? unknown : "this table has a unique index, so use trySet or tryModify"
+
+/** In a nested call, TypeScript first checks the other arguments, while `I` is still unknown. They must pass then. */
+type IndexName<I> = unknown extends I ? string : keyof I
+
+type KeyIn<I, N> = N extends keyof I ? I[N] : IndexKey
+
+/** The names of the indexes whose key starts with a number. */
+type TimeIndex<I> = unknown extends I ? string
+  : { [N in keyof I]: I[N] extends readonly [number, ...Array<unknown>] ? N : never }[keyof I] & string
+
+/**
+ * Checks whether a value is a `Table`.
+ *
+ * @category guards
+ * @since 0.8.0
+ */
+export const isTable = (value: unknown): value is Table<Key, unknown, unknown, unknown> => value instanceof Table
+
+const isDataFirst = (args: IArguments): boolean => typeof args[0] === "object"
+
+/**
+ * Builds the schema of a table. Each index function returns a row's key in that index, or undefined to omit the row.
+ * Rows with equal index keys are ordered by primary key. `unique` names the indexes in which no two rows share a key.
+ *
+ * Its JSON is that of a `SortedMap` or a `HashMap`, so a table replaces either in a state without a migration.
+ *
+ * @category schemas
+ * @since 0.8.0
+ */
+export const schema = <
+  K extends KeySchema,
+  V extends Constraint,
+  F extends Record<string, (row: V["Type"], key: K["Type"]) => IndexKey | undefined>,
+  U extends keyof F = never
+>(key: K, row: V, { indexes, unique = [] }: { readonly indexes: F; readonly unique?: ReadonlyArray<U> }) => {
+  const unknown = unique.find((name) => !Object.hasOwn(indexes, name))
+  if (unknown !== undefined) throw new TypeError(`\`unique\` lists ${String(unknown)}, which is not an index`)
+  return schemaOf<K, V, { [N in keyof F]: NonNullable<ReturnType<F[N]>> }, U>(
+    key,
+    row,
+    Object.entries(indexes).map(([name, keyOf]) => ({ name, keyOf, isUnique: unique.some((each) => each === name) }))
+  )
+}
+
+/**
+ * Creates an empty table with the indexes of a schema.
+ *
+ * @category constructors
+ * @since 0.8.0
+ */
+export const empty = <K extends Key, V, I, U>(schema: Schema.Schema<Table<K, V, I, U>>): Table<K, V, I, U> =>
+  fromIterable(schema, [])
+
+/**
+ * Creates a table from pairs of a primary key and a row. If a key repeats, its last row wins. Like a restore, it does
+ * not check unique indexes, so that a migration loses no row.
+ *
+ * @category constructors
+ * @since 0.8.0
+ */
+export const fromIterable = <K extends Key, V, I, U>(
+  schema: Schema.Schema<Table<K, V, I, U>>,
+  entries: Iterable<readonly [NoInfer<K>, NoInfer<V>]>
+): Table<K, V, I, U> => {
+  const indexes = indexesOf(schema.ast)
+  if (indexes === undefined) throw new TypeError("a table needs the schema that `Table.schema` has returned")
+  return new Table(BulkLoad.withoutPauses(BulkLoad.load<K, V>([...entries])), indexes)
+}
+
+/**
+ * Returns the number of rows.
+ *
+ * @category getters
+ * @since 0.8.0
+ */
+export const size = <K extends Key, V, I, U>(self: Table<K, V, I, U>): number => self.size
+
+/**
+ * Returns the row with this primary key.
+ *
+ * @category getters
+ * @since 0.8.0
+ */
+export const get: {
+  <K extends Key, V, I, U>(key: NoInfer<K>): (self: Table<K, V, I, U>) => Option.Option<V>
+  <K extends Key, V, I, U>(self: Table<K, V, I, U>, key: NoInfer<K>): Option.Option<V>
+} = dual(2, SortedMap.get)
+
+/**
+ * Checks whether a row has this primary key.
+ *
+ * @category getters
+ * @since 0.8.0
+ */
+export const has: {
+  <K extends Key, V, I, U>(key: NoInfer<K>): (self: Table<K, V, I, U>) => boolean
+  <K extends Key, V, I, U>(self: Table<K, V, I, U>, key: NoInfer<K>): boolean
+} = dual(2, SortedMap.has)
+
+/**
+ * Lazily iterates over the primary keys and rows in a range of an index.
+ *
+ * @category getters
+ * @since 0.8.0
+ */
+export const range: {
+  <K extends Key, V, I, U, N extends IndexName<I>>(
+    index: N,
+    range?: NoInfer<Range<Cursor<K, KeyIn<I, N>>>>
+  ): (self: Table<K, V, I, U>) => IterableIterator<[K, V]>
+  <K extends Key, V, I, U, N extends IndexName<I>>(
+    self: Table<K, V, I, U>,
+    index: N,
+    range?: NoInfer<Range<Cursor<K, KeyIn<I, N>>>>
+  ): IterableIterator<[K, V]>
+} = dual(isDataFirst, Queries.range)
+
+/**
+ * Returns the first primary key and row in a range of an index. With `prefix`, it looks up a row in a unique index.
+ *
+ * @category getters
+ * @since 0.8.0
+ */
+export const first: {
+  <K extends Key, V, I, U, N extends IndexName<I>>(
+    index: N,
+    range?: NoInfer<Range<Cursor<K, KeyIn<I, N>>>>
+  ): (self: Table<K, V, I, U>) => Option.Option<[K, V]>
+  <K extends Key, V, I, U, N extends IndexName<I>>(
+    self: Table<K, V, I, U>,
+    index: N,
+    range?: NoInfer<Range<Cursor<K, KeyIn<I, N>>>>
+  ): Option.Option<[K, V]>
+} = dual(
+  isDataFirst,
+  (self: Queries.AnyTable, index: string, range?: SortedMap.Range) => Iterable.head(Queries.range(self, index, range))
+)
+
+/**
+ * Returns one page of a range of an index. The following page starts after its last row, even if that row is removed
+ * meanwhile. A cursor never widens the range, so it may come from a client.
+ *
+ * @category getters
+ * @since 0.8.0
+ */
+export const page: {
+  <K extends Key, V, I, U, N extends IndexName<I>>(
+    index: N,
+    options: NoInfer<PageOptions<Cursor<K, KeyIn<I, N>>>>
+  ): (self: Table<K, V, I, U>) => Page<K, V, Cursor<K, KeyIn<I, N>>>
+  <K extends Key, V, I, U, N extends IndexName<I>>(
+    self: Table<K, V, I, U>,
+    index: N,
+    options: NoInfer<PageOptions<Cursor<K, KeyIn<I, N>>>>
+  ): Page<K, V, Cursor<K, KeyIn<I, N>>>
+} = dual(3, Queries.page)
+
+/**
+ * Inserts or replaces a row, unless it takes a key that another row has in a unique index.
+ *
+ * @category transforming
+ * @since 0.8.0
+ */
+export const trySet: {
+  <K extends Key, V, I, U>(
+    key: NoInfer<K>,
+    row: NoInfer<V>
+  ): (self: Table<K, V, I, U>) => Result.Result<Table<K, V, I, U>, Conflict<K, U>>
+  <K extends Key, V, I, U>(
+    self: Table<K, V, I, U>,
+    key: NoInfer<K>,
+    row: NoInfer<V>
+  ): Result.Result<Table<K, V, I, U>, Conflict<K, U>>
+} = dual(3, (self: Queries.AnyTable, key: Key, row: unknown) => {
+  const conflict = Queries.findConflict(self, key, row)
+  return conflict === undefined ? Result.succeed(self.with(key, row)) : Result.fail(conflict)
+})
+
+/**
+ * Changes a row, with the check of `trySet`. Succeeds with the same table if the row is absent.
+ *
+ * @category transforming
+ * @since 0.8.0
+ */
+export const tryModify: {
+  <K extends Key, V, I, U>(
+    key: NoInfer<K>,
+    f: (row: V) => NoInfer<V>
+  ): (self: Table<K, V, I, U>) => Result.Result<Table<K, V, I, U>, Conflict<K, U>>
+  <K extends Key, V, I, U>(
+    self: Table<K, V, I, U>,
+    key: NoInfer<K>,
+    f: (row: V) => NoInfer<V>
+  ): Result.Result<Table<K, V, I, U>, Conflict<K, U>>
+} = dual(
+  3,
+  (self: Queries.AnyTable, key: Key, f: (row: unknown) => unknown) =>
+    Option.match(get(self, key), { onNone: () => Result.succeed(self), onSome: (row) => trySet(self, key, f(row)) })
+)
+
+/** The types rule a conflict out, but JavaScript has none. */
+const orThrow = Result.getOrThrowWith(({ index }: Conflict<Key, unknown>) =>
+  new TypeError(`another row has this key in the unique index ${String(index)}. Use trySet or tryModify`)
+)
+
+/**
+ * Inserts or replaces a row of a table without unique indexes.
+ *
+ * @category transforming
+ * @since 0.8.0
+ */
+export const set: {
+  <K extends Key, V, I, U>(
+    key: NoInfer<K>,
+    row: NoInfer<V>
+  ): (self: Table<K, V, I, U> & WithoutUnique<U>) => Table<K, V, I, U>
+  <K extends Key, V, I, U>(
+    self: Table<K, V, I, U> & WithoutUnique<U>,
+    key: NoInfer<K>,
+    row: NoInfer<V>
+  ): Table<K, V, I, U>
+} = dual(3, (self: Queries.AnyTable, key: Key, row: unknown) => orThrow(trySet(self, key, row)))
+
+/**
+ * Changes a row of a table without unique indexes. Returns the same table if the row is absent.
+ *
+ * @category transforming
+ * @since 0.8.0
+ */
+export const modify: {
+  <K extends Key, V, I, U>(
+    key: NoInfer<K>,
+    f: (row: V) => NoInfer<V>
+  ): (self: Table<K, V, I, U> & WithoutUnique<U>) => Table<K, V, I, U>
+  <K extends Key, V, I, U>(
+    self: Table<K, V, I, U> & WithoutUnique<U>,
+    key: NoInfer<K>,
+    f: (row: V) => NoInfer<V>
+  ): Table<K, V, I, U>
+} = dual(3, (self: Queries.AnyTable, key: Key, f: (row: unknown) => unknown) => orThrow(tryModify(self, key, f)))
+
+/**
+ * Returns a table without the row, or the same table if the row is absent.
+ *
+ * @category transforming
+ * @since 0.8.0
+ */
+export const remove: {
+  <K extends Key, V, I, U>(key: NoInfer<K>): (self: Table<K, V, I, U>) => Table<K, V, I, U>
+  <K extends Key, V, I, U>(self: Table<K, V, I, U>, key: NoInfer<K>): Table<K, V, I, U>
+} = dual(2, (self: Queries.AnyTable, key: Key) => self.without(key))
+
+/**
+ * Returns the earliest time in an index whose key starts with a time, or `Infinity` if it is empty. Use it as a
+ * service's `due`.
+ *
+ * @category expiry
+ * @since 0.8.0
+ */
+export const due: {
+  <K extends Key, V, I, U>(index: NoInfer<TimeIndex<I>>): (self: Table<K, V, I, U>) => number
+  <K extends Key, V, I, U>(self: Table<K, V, I, U>, index: NoInfer<TimeIndex<I>>): number
+} = dual(2, Queries.due)
+
+/**
+ * Removes the expired rows. Use it as a service's `onDue`, and no handler sees an expired row. However many rows expire
+ * together, it takes at most one scan of the table.
+ *
+ * @category expiry
+ * @since 0.8.0
+ */
+export const expire: {
+  <K extends Key, V, I, U>(
+    index: NoInfer<TimeIndex<I>>,
+    options: ExpiryOptions
+  ): (self: Table<K, V, I, U>) => Table<K, V, I, U>
+  <K extends Key, V, I, U>(
+    self: Table<K, V, I, U>,
+    index: NoInfer<TimeIndex<I>>,
+    options: ExpiryOptions
+  ): Table<K, V, I, U>
+} = dual(
+  3,
+  (self: Queries.AnyTable, index: string, options: ExpiryOptions) =>
+    self.withoutAll(Queries.expiredKeys(self, index, options))
+)
+
+/**
+ * Returns the primary keys and rows that `expire` would remove, for an `onDue` that changes them instead.
+ *
+ * @category expiry
+ * @since 0.8.0
+ */
+export const expired: {
+  <K extends Key, V, I, U>(
+    index: NoInfer<TimeIndex<I>>,
+    options: ExpiryOptions
+  ): (self: Table<K, V, I, U>) => Array<[K, V]>
+  <K extends Key, V, I, U>(self: Table<K, V, I, U>, index: NoInfer<TimeIndex<I>>, options: ExpiryOptions): Array<[K, V]>
+} = dual(
+  3,
+  (self: Queries.AnyTable, index: string, options: ExpiryOptions) =>
+    Queries.expiredKeys(self, index, options).map((key) => Queries.entryOf(self, key))
+)

@@ -1,0 +1,216 @@
+import { assert, describe, expectTypeOf, it } from "@effect/vitest"
+import { Effect, Equal, Hash, HashMap, Option, Result, Schema, Stream } from "effect"
+import { Replicated, SortedMap, Table } from "effect-raft"
+import { SeededRandom } from "./fixtures/SeededRandom.ts"
+import * as Seeds from "./fixtures/Seeds.ts"
+
+const Row = Schema.Struct({ tenant: Schema.String, hash: Schema.Int, until: Schema.NullOr(Schema.Int) })
+type Row = typeof Row.Type
+
+const Keys = Table.schema(Schema.Int, Row, {
+  indexes: {
+    byHash: ({ hash }) => [hash],
+    byTenant: ({ hash, tenant }) => [tenant, hash % 7],
+    byExpiry: ({ until }) => until === null ? undefined : [until]
+  },
+  unique: ["byHash"]
+})
+type Keys = typeof Keys.Type
+
+const Tags = Table.schema(Schema.String, Schema.Int, { indexes: { byValue: (value) => [value] } })
+const tags = Table.fromIterable(Tags, [["c", 1], ["a", 9], ["b", 2], ["a", 2]])
+
+/** A typed state machine whose only command runs any change, so that it is normalized as on a node. */
+const machineOf = Effect.fnUntraced(function*<A>(state: Schema.Codec<A, unknown>, initial: A) {
+  let [change, seen, index] = [(value: A) => value, initial, 0]
+  const service = Replicated.Service()("app/Rows", { state, commands: { Run: Replicated.command({}) }, queries: {} })
+  const machine = yield* service.toLayer(initial, { Run: (value) => [change(seen = value), undefined] }).machine
+  yield* machine.agree!(machine.abilities!)
+  const run = (f: typeof change) =>
+    Effect.suspend(() => {
+      change = f
+      return machine.apply([{ payload: service.encodeCommand("Run", {}), position: { term: 1, index: ++index } }])
+    })
+  return {
+    run,
+    current: Effect.map(run((value) => value), () => seen),
+    snapshot: Effect.flatMap(machine.snapshot, Stream.runCollect),
+    restore: (chunks: ReadonlyArray<Uint8Array>) => machine.restore(Stream.fromIterable(chunks)),
+    hash: () => [machine.keep!()!.form, ...machine.keep!()!.bytes()]
+  }
+})
+
+type Model = ReadonlyArray<[number, Row]>
+
+const timed = (model: Model) =>
+  model.filter(([, { until }]) => until !== null).toSorted(([a, one], [b, other]) => one.until! - other.until! || a - b)
+
+const assertMatches = (table: Keys, model: Model, random: SeededRandom) => {
+  assert.deepStrictEqual([...table], model.toSorted(([a], [b]) => a - b))
+  assert.deepStrictEqual([...Table.range(table, "byExpiry")], timed(model))
+  assert.strictEqual(Table.due(table, "byExpiry"), timed(model)[0]?.[1].until ?? Infinity)
+  const [tenant, from, to] = ["a".repeat(random.between(1, 3)), random.between(0, 3), random.between(3, 8)]
+  const expected = model.filter(([, row]) => row.tenant === tenant && from <= row.hash % 7 && row.hash % 7 < to)
+    .toSorted(([a, one], [b, other]) => one.hash % 7 - other.hash % 7 || a - b)
+  for (const isBackwards of [false, true]) {
+    const options = {
+      prefix: [tenant],
+      from: [tenant, from],
+      to: [tenant, to],
+      isBackwards,
+      limit: random.between(1, 30)
+    } as const
+    const pages = [Table.page(table, "byTenant", options)]
+    for (const { next } of pages) {
+      if (next !== null) pages.push(Table.page(table, "byTenant", { ...options, cursor: next }))
+    }
+    assert.deepStrictEqual(pages.flatMap(({ entries }) => entries), isBackwards ? expected.toReversed() : expected)
+    assert.lengthOf(pages, Math.max(1, Math.ceil(expected.length / options.limit)))
+  }
+}
+
+it.effect.each(Seeds.several(2, 20))(
+  "a table behaves like an array across restores: seed %i",
+  (seed) =>
+    Effect.gen(function*() {
+      const [random, machine] = [new SeededRandom(seed), yield* machineOf(Keys, Table.empty(Keys))]
+      let model: Model = []
+      for (let step = 1; step <= 3000; step++) {
+        const [id, roll] = [random.between(0, 1500), random.between(0, 1000)]
+        const others = model.filter(([key]) => key !== id)
+        if (roll < 800) {
+          const until = roll % 4 === 0 ? null : step + random.between(0, 1500)
+          const row = { tenant: "a".repeat(random.between(1, 3)), hash: random.between(0, 5000), until }
+          const key = others.find(([, { hash }]) => hash === row.hash)?.[0]
+          const result = Table.trySet(yield* machine.current, id, row)
+          assert.deepStrictEqual(
+            Result.getOrUndefined(Result.flip(result)),
+            key === undefined ? key : { index: "byHash", key }
+          )
+          yield* machine.run((table) => Result.getOrElse(result, () => table))
+          if (key === undefined) model = [...others, [id, row]]
+        } else if (roll < 985) {
+          yield* machine.run(Table.remove(id))
+          model = others
+        } else if (roll < 995) {
+          const options = { now: step, limit: roll % 2 === 0 ? 5 : undefined }
+          const expired = timed(model).filter(([, { until }]) => until! <= step).slice(0, options.limit)
+          assert.deepStrictEqual(Table.expired(yield* machine.current, "byExpiry", options), expired)
+          yield* machine.run(Table.expire("byExpiry", options))
+          model = model.filter((entry) => !expired.includes(entry))
+        } else yield* machine.restore(yield* machine.snapshot)
+        if (roll >= 985 || step % 500 === 0) assertMatches(yield* machine.current, model, random)
+      }
+    })
+)
+
+describe("a snapshot", () => {
+  const rows = Array.from({ length: 5000 }, (_, n): [string, number] => [`k${n}`, n * 7919 % 1000])
+  const sorted = rows.toSorted(([a, one], [b, other]) => one - other || (a < b ? -1 : 1))
+
+  it.effect("has the bytes and the hash of a `SortedMap`, and passes through a `HashMap`", () =>
+    Effect.gen(function*() {
+      const table = yield* machineOf(Tags, Table.fromIterable(Tags, rows))
+      const map = yield* machineOf(SortedMap.schema(Schema.String, Schema.Int), SortedMap.fromIterable(rows))
+      const hashed = yield* machineOf(Schema.HashMap(Schema.String, Schema.Int), HashMap.empty())
+      yield* hashed.restore(yield* table.snapshot)
+      yield* table.restore(yield* hashed.snapshot)
+      assert.deepStrictEqual([yield* table.snapshot, table.hash()], [yield* map.snapshot, map.hash()])
+      assert.deepStrictEqual([...Table.range(yield* table.current, "byValue")], sorted)
+    }))
+
+  it.effect("restores a table that is nested in a class, an option or a transformation", () =>
+    Effect.gen(function*() {
+      class Box extends Schema.Class<Box>("Box")({ tags: Tags }) {}
+      const state = Schema.Struct({
+        box: Box,
+        some: Schema.Option(Tags),
+        text: Schema.fromJsonString(Schema.toCodecJson(Tags))
+      })
+      const machine = yield* machineOf(state, { box: new Box({ tags }), some: Option.some(tags), text: tags })
+      yield* machine.restore(yield* machine.snapshot)
+      const { box, some, text } = yield* machine.current
+      for (const table of [box.tags, Option.getOrThrow(some), text]) assert.strictEqual(Table.due(table, "byValue"), 1)
+    }))
+})
+
+describe("an index function that throws", () => {
+  const Strict = Table.schema(Schema.String, Schema.Int, { indexes: { byWidth: (value) => ["x".repeat(value - 2)] } })
+
+  it.effect("is named when it refuses a snapshot", () =>
+    Effect.gen(function*() {
+      const before = yield* machineOf(Schema.Struct({ tags: Tags }), { tags })
+      const after = yield* machineOf(Schema.Struct({ tags: Strict }), { tags: Table.empty(Strict) })
+      const defect = yield* Effect.catchDefect(after.restore(yield* before.snapshot), Effect.succeed)
+      assert.match(Object(defect).detail, /app\/Rows.*index byWidth threw.*No migration is needed/)
+    }))
+
+  it.effect("fails the command that stores the row, even in a new table", () =>
+    Effect.gen(function*() {
+      const machine = yield* machineOf(Strict, Table.empty(Strict))
+      const replies = [
+        ...yield* machine.run(Table.set("a", 1)),
+        ...yield* machine.run(() => Table.fromIterable(Strict, tags))
+      ]
+      for (const reply of replies) assert.match(Object(reply).defect.message, /index byWidth threw/)
+      assert.strictEqual(Table.size(yield* machine.current), 0)
+    }))
+})
+
+it("rejects an index key that cannot be ordered, and an impure index", () => {
+  let calls = 0
+  const Odd = Table.schema(Schema.Int, Schema.Any, { indexes: { byRow: (row) => [row ?? calls++] } })
+  assert.throws(() => Table.set(Table.empty(Odd), 1, new Date(0)), /index byRow must return an array of numbers/)
+  const table = Table.set(Table.empty(Odd), 1, null)
+  Table.first(table, "byRow")
+  assert.throws(() => Table.remove(table, 1), /index byRow has returned two keys/)
+})
+
+it.each([0, -1, 1.5, NaN])("rejects a limit of %d", (limit) => {
+  assert.throws(() => Table.page(tags, "byValue", { limit }), /positive integer/)
+  assert.throws(() => Table.expire(tags, "byValue", { now: 1, limit }), /positive integer/)
+})
+
+it("a page continues after a removed row, includes a new one, and stays in its range", () => {
+  const { next: cursor } = Table.page(tags, "byValue", { limit: 1 })
+  const changed = tags.pipe(Table.remove("c"), Table.set("d", 1))
+  assert.deepStrictEqual(Table.page(changed, "byValue", { cursor, limit: 1 }).entries, [["d", 1]])
+  assert.deepStrictEqual(Table.page(changed, "byValue", { prefix: [2], cursor, limit: 1 }).entries, [["a", 2]])
+})
+
+it("expires rows with compound primary keys, and all rows", () => {
+  const Pairs = Table.schema(Schema.Tuple([Schema.String, Schema.String]), Schema.Int, {
+    indexes: { at: (at) => [at] }
+  })
+  const pairs = Table.fromIterable(Pairs, [[["a,b", "c"], 1], [["a", "b,c"], 2]])
+  assert.deepStrictEqual([...Table.range(Table.expire(pairs, "at", { now: 1 }), "at")], [[["a", "b,c"], 2]])
+  assert.strictEqual(pairs.pipe(Table.expire("at", { now: 2 }), Table.due("at")), Infinity)
+  assert.throws(() => Table.expire(pairs, "at", { now: NaN }), /now is NaN/)
+})
+
+it("lets rows that predate a unique index change, but takes no further duplicate", () => {
+  const row = { tenant: "a", hash: 1, until: null }
+  const keys = Table.fromIterable(Keys, [[1, row], [2, row]])
+  assert.isTrue(Result.isSuccess(Table.tryModify(keys, 2, (old) => ({ ...old, until: 5 }))))
+  assert.throws(() => Reflect.apply(Table.set, undefined, [keys, 3, row]), /unique index byHash/)
+})
+
+it("is a value with a schema, `Equal`, `pipe` and inferred keys", () => {
+  const same = Table.empty(Tags).pipe(
+    Table.set("a", 1),
+    Table.set("b", 2),
+    Table.set("c", 1),
+    Table.modify("a", (n) => n + 1)
+  )
+  assert.isTrue(Equal.equals(same, tags) && Hash.hash(same) === Hash.hash(tags))
+  assert.deepStrictEqual([tags, SortedMap.make(["a", 1])].map(Schema.is(Tags)), [true, false])
+  assert.deepStrictEqual([tags.pipe(Table.get("b")), tags.pipe(Table.has("z"))], [Option.some(2), false])
+  assert.deepStrictEqual(tags.pipe(Table.first("byValue", { from: [2] })), Option.some(["a", 2]))
+  const nested = Table.page(Table.set(Table.remove(tags, "a"), "d", 2), "byValue", {
+    prefix: [2],
+    cursor: [2, "b"],
+    limit: 1
+  })
+  assert.deepStrictEqual([nested.entries, Table.due(Table.remove(tags, "c"), "byValue")], [[["d", 2]], 2])
+  expectTypeOf(tags.pipe(Table.page("byValue", { limit: 1 })).next).toEqualTypeOf<readonly [number, string] | null>()
+})
