@@ -4,8 +4,8 @@
  * Jobs are deduplicated by ID. An ID can be reused ten minutes after its job finishes. A worker claims a job with a
  * lease. If the lease expires or the worker reports a failure, any worker can claim the job again after a backoff.
  */
-import { HashMap, Option, Result, Schema } from "effect"
-import { Replicated, SortedMap } from "effect-raft"
+import { Option, Result, Schema } from "effect"
+import { Replicated, SortedMap, Table } from "effect-raft"
 
 /** A job is not retried after this many failed attempts. */
 export const maxAttempts = 5
@@ -41,30 +41,20 @@ const Job = Schema.Struct({
 })
 type Job = typeof Job.Type
 
-const Queue = Schema.Struct({
-  jobs: Schema.HashMap(Schema.String, Job),
-  /** The waiting jobs, oldest first. */
-  waiting: SortedMap.schema(Schema.Int, Schema.String),
-  /** An index of the jobs by expiry time. Each key is `[job.until, id]`. */
-  ends: SortedMap.schema(Schema.Tuple([Schema.Finite, Schema.String]), Schema.Boolean)
+const Queue = Table.schema(Schema.String, Job, {
+  indexes: {
+    waiting: ({ index, state }) => state === "waiting" ? [index] : undefined,
+    byExpiry: ({ until }) => until === null ? undefined : [until]
+  }
 })
 type Queue = typeof Queue.Type
 
-const empty: Queue = { jobs: HashMap.empty(), waiting: SortedMap.empty(), ends: SortedMap.empty() }
-
-const find = ({ jobs }: Queue, id: string): Job | undefined => Option.getOrUndefined(HashMap.get(jobs, id))
-
-/** Replaces a job, or removes it if `job` is undefined. */
-const put = (queue: Queue, id: string, job: Job | undefined): Queue => {
-  const before = find(queue, id)
-  let { ends, waiting } = queue
-  if (before?.state === "waiting") waiting = SortedMap.remove(waiting, before.index)
-  if (typeof before?.until === "number") ends = SortedMap.remove(ends, [before.until, id])
-  if (job === undefined) return { jobs: HashMap.remove(queue.jobs, id), waiting, ends }
-  if (job.state === "waiting") waiting = SortedMap.set(waiting, job.index, id)
-  if (job.until !== null) ends = SortedMap.set(ends, [job.until, id], true)
-  return { jobs: HashMap.set(queue.jobs, id, job), waiting, ends }
-}
+/** The state up to version 0.7.0, which stored its indexes. */
+const FormerQueue = Schema.Struct({
+  jobs: Schema.HashMap(Schema.String, Job),
+  waiting: SortedMap.schema(Schema.Int, Schema.String),
+  ends: SortedMap.schema(Schema.Tuple([Schema.Finite, Schema.String]), Schema.Boolean)
+})
 
 /** The queue is at capacity. */
 export class Full extends Schema.TaggedError<Full>()("Full", {}) {}
@@ -78,25 +68,18 @@ const afterFailure = (job: Job, now: number): Job =>
     ? { ...job, state: "resting", until: now + initialBackoff * 2 ** (job.attempts - 1) }
     : { ...job, state: "failed", until: now + retention }
 
-/** The job after its state has expired. Undefined removes the job. */
-const afterExpiry = (job: Job, now: number): Job | undefined => {
-  if (job.state === "claimed") return afterFailure(job, now)
-  return job.state === "resting" ? { ...job, state: "waiting", until: null } : undefined
+/** Moves a job on from a state that has expired. A finished job is removed. */
+const expire = (queue: Queue, id: string, job: Job, now: number): Queue => {
+  if (job.state === "claimed") return Table.set(queue, id, afterFailure(job, now))
+  if (job.state === "resting") return Table.set(queue, id, { ...job, state: "waiting", until: null })
+  return Table.remove(queue, id)
 }
 
 /** Updates a claimed job, unless it has been claimed again since. */
-const updateClaimed = (queue: Queue, { attempt, id }: Claim, change: (job: Job) => Job) => {
-  const job = find(queue, id)
-  return job?.attempts === attempt ? [put(queue, id, change(job)), null] as const : Result.fail(new Lost())
-}
-
-const oldestWaiting = (queue: Queue): readonly [id: string, job: Job] | undefined => {
-  const [, id] = Option.getOrElse(SortedMap.first(queue.waiting), () => [])
-  const job = id === undefined ? undefined : find(queue, id)
-  return id === undefined || job === undefined ? undefined : [id, job]
-}
-
-const nextExpiry = ({ ends }: Queue) => Option.getOrUndefined(SortedMap.first(ends))?.[0]
+const updateClaimed = (queue: Queue, { attempt, id }: Claim, change: (job: Job) => Job) =>
+  Option.exists(Table.get(queue, id), ({ attempts }) => attempts === attempt)
+    ? [Table.modify(queue, id, change), null] as const
+    : Result.fail(new Lost())
 
 export class Jobs extends Replicated.Service<Jobs>()("example/Jobs", {
   state: Queue,
@@ -117,43 +100,34 @@ export class Jobs extends Replicated.Service<Jobs>()("example/Jobs", {
     HasWork: Replicated.query({ success: Schema.Boolean })
   }
 }) {
-  static readonly layer = Jobs.toLayer(empty, {
+  static readonly layer = Jobs.toLayer(Table.empty(Queue), {
     Enqueue: (queue, { id, work }, { index }) => {
-      if (HashMap.has(queue.jobs, id)) return [queue, false]
-      if (HashMap.size(queue.jobs) >= maxJobs) return Result.fail(new Full())
-      return [put(queue, id, { work, index, attempts: 0, state: "waiting", until: null }), true]
+      if (Table.has(queue, id)) return [queue, false]
+      if (Table.size(queue) >= maxJobs) return Result.fail(new Full())
+      return [Table.set(queue, id, { work, index, attempts: 0, state: "waiting", until: null }), true]
     },
     Claim: (queue, { millis }, _, now) => {
-      const found = oldestWaiting(queue)
-      if (found === undefined) return [queue, null]
-      const [id, job] = found
+      const found = Table.first(queue, "waiting")
+      if (Option.isNone(found)) return [queue, null]
+      const [id, job] = found.value
       const attempt = job.attempts + 1
-      const next = put(queue, id, { ...job, attempts: attempt, state: "claimed", until: now + millis })
+      const next = Table.set(queue, id, { ...job, attempts: attempt, state: "claimed", until: now + millis })
       return [next, { id, attempt, work: job.work }]
     },
     Complete: (queue, claim, _, now) =>
       updateClaimed(queue, claim, (job) => ({ ...job, state: "done", until: now + retention })),
     Fail: (queue, claim, _, now) =>
       updateClaimed(queue, claim, (job) => job.state === "claimed" ? afterFailure(job, now) : job),
-    Find: (queue, { id }) => find(queue, id) ?? null,
-    HasWork: ({ waiting }) => !SortedMap.isEmpty(waiting)
+    Find: (queue, { id }) => Option.getOrNull(Table.get(queue, id)),
+    HasWork: (queue) => Option.isSome(Table.first(queue, "waiting"))
   }, {
-    due: (queue) => nextExpiry(queue)?.[0] ?? Infinity,
-    onDue: (queue, now) => {
-      let next = queue
-      for (let expiry = nextExpiry(next); expiry !== undefined && expiry[0] <= now; expiry = nextExpiry(next)) {
-        const [, id] = expiry
-        const job = find(next, id)
-        next = put(next, id, job && afterExpiry(job, now))
-      }
-      return next
-    },
-    // The state of the first version was only the map of jobs.
+    due: (queue) => Table.due(queue, "byExpiry"),
+    onDue: (queue, now) =>
+      Table.expired(queue, "byExpiry", { now }).reduce((next, [id, job]) => expire(next, id, job, now), queue),
     migrations: [
-      Replicated.migrateFrom(
-        Schema.HashMap(Schema.String, Job),
-        (jobs) => HashMap.reduce(jobs, empty, (queue, job, id) => put(queue, id, job))
-      )
+      // The state of the first version was only the map of jobs.
+      Replicated.migrateFrom(FormerQueue.fields.jobs, (jobs) => Table.fromIterable(Queue, jobs)),
+      Replicated.migrateFrom(FormerQueue, ({ jobs }) => Table.fromIterable(Queue, jobs))
     ]
   })
 }
