@@ -3,6 +3,7 @@ import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import { type Context, Effect, Layer, Schema } from "effect"
 import { type Raft, Replicated } from "effect-raft"
+import * as Ledger from "./Ledger.ts"
 
 export interface Release {
   /** What `Charge` adds. Default: 100. */
@@ -19,6 +20,8 @@ export interface Release {
   readonly struct?: "migrated" | "unmigrated"
   /** Whether the struct has a further field that counts the charges. The previous handler leaves it alone. */
   readonly numbers?: boolean
+  /** The collection that is the state, instead of a string. */
+  readonly ledger?: Ledger.Kind
   readonly initial?: string
   readonly isTimed?: boolean
   readonly id?: string
@@ -97,6 +100,8 @@ export const nodeOf = (release: Release, hasSql: boolean, options: Raft.Options)
   const layers = listOf(release).map((name) =>
     name === "-Other"
       ? Replicated.retired("app/Other")
+      : name === "Billing" && release.ledger
+      ? Ledger.layers[release.ledger]
       : serviceOf(idOf(name, release), name === "Billing" ? release : {}).layer
   )
   const all = [...layers, ...hasSql ? [Sql.service()] : []]

@@ -34,6 +34,10 @@ export const edits: Readonly<Record<string, Edit>> = {
     after: { tip: "required", version: 2 },
     isBusy: true
   },
+  "add or remove an index of a `Table`": { before: { ledger: "table" }, after: { ledger: "new index" } },
+  "edit an index function, or add `unique`": { before: { ledger: "table" }, after: { ledger: "unique index" } },
+  "replace a `SortedMap` with a `Table`": { before: { ledger: "SortedMap" }, after: { ledger: "table" } },
+  "replace a `HashMap` with a `Table`": { before: { ledger: "HashMap" }, after: { ledger: "table" } },
   "change the state schema in another way": { after: { struct: "migrated" }, stopsRollback: /app\/Billing/ },
   "change the initial state": { after: { initial: "gift=5 " }, stops: /app\/Billing/, deploysAlone: true },
   "add `due` and `onDue`": { after: { isTimed: true }, stopsRollback: /app\/Billing/ },
