@@ -89,6 +89,8 @@ const program = Effect.gen(function*() {
   const operations: Readonly<Record<string, Effect.Effect<unknown>>> = {
     fill: Effect.orDie(fill),
     credit: Effect.orDie(credit),
+    expireHalf: Effect.orDie(users.Expire({ now: Users.creditLevels / 2 - 1 })),
+    expireAll: Effect.orDie(users.Expire({ now: Number.MAX_SAFE_INTEGER })),
     snapshot: Effect.orDie(Effect.retry(raft.snapshot, patiently)),
     add: Effect.orDie(Effect.forEach(members.slice(1), (member) => Effect.retry(raft.addVoter(member), patiently))),
     settle: Effect.andThen(Effect.sync(() => gc?.()), Effect.repeat(isBusy, { while: (is) => is, times: 240 })),

@@ -52,6 +52,21 @@ const withNode = <A>(
     })
   })
 
+const stallOf = (what: string, { stall }: Cost) => ({ what, unit: "longest stall in ms", value: stall })
+
+const figuresOf = (what: string, cost: Cost): Measured => [
+  { what, unit: "s", value: cost.seconds },
+  { what, unit: "CPU s", value: cost.cpuSeconds },
+  stallOf(what, cost)
+]
+
+const measureCommand = async (what: string, run: Run, { isQuick }: Options): Promise<Measured> => {
+  const commands = isQuick ? 2000 : 20_000
+  await run("credit", commands / 2)
+  const cost = await run("credit", commands)
+  return [{ what, unit: "CPU ms", value: 1000 * cost.cpuSeconds / commands }, stallOf(what, cost)]
+}
+
 const measureNodes = async (
   commandOf: (id: string) => Program.Command,
   sparePort: number,
@@ -61,19 +76,13 @@ const measureNodes = async (
   const figures: Array<Measured[number]> = []
   let peak = 0
   const add = (what: string, unit: string, value: number) => figures.push({ what, unit, value })
-  const record = (what: string, { cpuSeconds, peakMiB, seconds, stall }: Cost) => {
-    add(what, "s", seconds)
-    add(what, "CPU s", cpuSeconds)
-    add(what, "longest stall in ms", stall)
-    peak = Math.max(peak, peakMiB)
+  const record = (what: string, cost: Cost) => {
+    figures.push(...figuresOf(what, cost))
+    peak = Math.max(peak, cost.peakMiB)
   }
   await withNode(commandOf("1"), 0, options, async (_, run) => {
-    const commands = options.isQuick ? 2000 : 20_000
     await run("fill")
-    await run("credit", commands / 2)
-    const { cpuSeconds, stall } = await run("credit", commands)
-    add("command", "CPU ms", 1000 * cpuSeconds / commands)
-    add("command", "longest stall in ms", stall)
+    figures.push(...await measureCommand("command", run, options))
     record("clean stop", await run("stop"))
   })
   await withNode(commandOf("1"), records, options, async (start, run) => {
@@ -92,9 +101,27 @@ const measureNodes = async (
   return figures
 }
 
-const subjectOf = (name: string, container: string): Subject => ({
+const measureIndexes: typeof measureNodes = async (commandOf, _, records, options) => {
+  const command = await withNode(commandOf("1"), 0, options, async (_, run) => {
+    await run("fill")
+    const figures = await measureCommand("command that changes an index key", run, options)
+    await run("snapshot")
+    await run("stop")
+    return figures
+  })
+  return withNode(commandOf("1"), records, options, async (start, run) => {
+    await run("settle")
+    const half = stallOf("half expire together", await run("expireHalf"))
+    await run("fill")
+    await run("settle")
+    const all = stallOf("all expire together", await run("expireAll"))
+    return [...command, ...figuresOf("restart from a snapshot", start), half, all]
+  })
+}
+
+const subjectOf = (name: string, container: string, state: string, measure: typeof measureNodes): Subject => ({
   name,
-  settings: `a \`${container}\` in a typed service on \`RaftNode\`, all defaults`,
+  settings: `${state} in a typed service on \`RaftNode\`, all defaults`,
   runsBeside: true,
   measure: atEachSize(async (records, options) => {
     const ports = await Effect.runPromise(freePorts(2))
@@ -102,7 +129,7 @@ const subjectOf = (name: string, container: string): Subject => ({
     const commandOf = (id: string) =>
       Program.node(script, [id, join(folder, id), ports.join(), container, String(records)], ["--expose-gc"])
     try {
-      return await measureNodes(commandOf, ports[1] ?? 0, records, options)
+      return await measure(commandOf, ports[1] ?? 0, records, options)
     } finally {
       rmSync(folder, { recursive: true, force: true })
     }
@@ -127,9 +154,16 @@ export const typedSize: Table = {
     "A sole node holds records of four fields and about 100 bytes of JSON. Each command changes a random record, with 64 "
     + "callers in the node's process. The clean stop follows the last command at once, and saves a checkpoint. A restart "
     + "and a new member are measured in their own process, from its start to its first query. A stall is the main "
-    + "thread's CPU time between two timers that are 10 ms apart, and includes garbage collection.",
+    + "thread's CPU time between two timers that are 10 ms apart, and includes garbage collection. With indexes, a "
+    + "command changes the record's key in one of the two, and a single command removes all expired records.",
   rounds: { full: 3, quick: 1 },
   isBundled: true,
   flags: { records: "100000,1000000" },
-  contestants: [subjectOf(ours, "HashMap"), subjectOf("with SortedMap", "SortedMap"), floor]
+  contestants: [
+    subjectOf(ours, "HashMap", "a `HashMap`", measureNodes),
+    subjectOf("with SortedMap", "SortedMap", "a `SortedMap`", measureNodes),
+    subjectOf("Table indexes", "Table", "a `Table` with two indexes", measureIndexes),
+    subjectOf("handwritten indexes", "handwritten", "a `HashMap` and two stored `SortedMap` indexes", measureIndexes),
+    floor
+  ]
 }
