@@ -12,7 +12,7 @@ import { type Constraint, type KeySchema, schemaOf, SortedMap } from "./sortedMa
 import { build, type Index, move, type Position, positionOf, type Tree } from "./tableIndex.ts"
 
 /** Removing one row costs about as much as copying this many. */
-const removalCost = 16
+const removalCost = 24
 
 type Indexed<K> = ReadonlyArray<{ readonly index: Index; readonly tree: Tree<K> }>
 
@@ -84,10 +84,19 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
     }
     if (keys.length === this.size) return new Table(new Btree.Leaf<K, V>([], []), this.indexes)
     const isRemoved = membershipOf(keys)
+    // The lookups take most of the time. The index that has supplied the keys starts with them, and needs none.
+    const restOf = (tree: Tree<K>) => {
+      let removed = 0
+      return BulkLoad.filter(tree, (_, key) => {
+        const isKept = removed === keys.length || (key !== keys[removed] && !isRemoved(key))
+        if (!isKept) removed++
+        return isKept
+      })
+    }
     return new Table(
       BulkLoad.filter(this.root, (key) => !isRemoved(key)),
       this.indexes,
-      this.#indexed?.map(({ index, tree }) => ({ index, tree: BulkLoad.filter(tree, (_, key) => !isRemoved(key)) }))
+      this.#indexed?.map(({ index, tree }) => ({ index, tree: restOf(tree) }))
     )
   }
 }
