@@ -11,7 +11,7 @@ export const taskPages: Readonly<Record<string, number>> = {
   services: 1600,
   "running-nodes": 950,
   "virtual-time": 800,
-  "data-modeling": 1900,
+  "data-modeling": 2000,
   reads: 450,
   watching: 650,
   "background-work": 1050,

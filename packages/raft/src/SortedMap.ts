@@ -49,6 +49,13 @@ export type {
  */
 export type Range = Sorted.Range
 
+/** Lets a literal key, such as `"a"`, be looked up in a map of strings. */
+type Widened<K> = K extends string ? string
+  : K extends number ? number :
+  K extends bigint ? bigint :
+  K extends boolean ? boolean
+  : ReadonlyArray<Key>
+
 /**
  * Checks whether a value is a `SortedMap`.
  *
@@ -115,7 +122,7 @@ export const isEmpty = <K extends Key, V>(self: SortedMap<K, V>): boolean => sel
  * @since 0.3.0
  */
 export const get: {
-  <K extends Key>(key: K): <V, All extends Key = K>(self: SortedMap<All, V>) => Option.Option<V>
+  <K extends Key>(key: K): <V>(self: SortedMap<K | Widened<K>, V>) => Option.Option<V>
   <K extends Key, V>(self: SortedMap<K, V>, key: K): Option.Option<V>
 } = dual(2, <K extends Key, V>({ root }: SortedMap<K, V>, key: K): Option.Option<V> => {
   const entry = Btree.find(root, key)
@@ -129,7 +136,7 @@ export const get: {
  * @since 0.3.0
  */
 export const has: {
-  <K extends Key>(key: K): <V, All extends Key = K>(self: SortedMap<All, V>) => boolean
+  <K extends Key>(key: K): <V>(self: SortedMap<K | Widened<K>, V>) => boolean
   <K extends Key, V>(self: SortedMap<K, V>, key: K): boolean
 } = dual(2, <K extends Key, V>(self: SortedMap<K, V>, key: K): boolean => Option.isSome(get(self, key)))
 
@@ -188,10 +195,7 @@ export const countBefore: {
  * @since 0.3.0
  */
 export const set: {
-  <K extends Key, V>(
-    key: K,
-    value: V
-  ): <All extends Key = K, A = V>(self: SortedMap<All, A>) => SortedMap<All | K, A | V>
+  <K extends Key, V>(key: K, value: V): (self: SortedMap<K, V>) => SortedMap<K, V>
   <K extends Key, V>(self: SortedMap<K, V>, key: K, value: V): SortedMap<K, V>
 } = dual(
   3,
@@ -205,7 +209,7 @@ export const set: {
  * @since 0.3.0
  */
 export const remove: {
-  <K extends Key>(key: K): <V, All extends Key = K>(self: SortedMap<All, V>) => SortedMap<All, V>
+  <K extends Key>(key: K): <V>(self: SortedMap<K, V>) => SortedMap<K, V>
   <K extends Key, V>(self: SortedMap<K, V>, key: K): SortedMap<K, V>
 } = dual(
   2,

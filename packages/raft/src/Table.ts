@@ -25,7 +25,7 @@ import * as BulkLoad from "./internal/sortedMap/bulkLoad.ts"
 import type { Key } from "./internal/sortedMap/keyOrder.ts"
 import type { Constraint, KeySchema } from "./internal/sortedMap/sortedMap.ts"
 import { indexesOf, schema as schemaOf, Table } from "./internal/sortedMap/table.ts"
-import type * as TableIndex from "./internal/sortedMap/tableIndex.ts"
+import * as TableIndex from "./internal/sortedMap/tableIndex.ts"
 import * as Queries from "./internal/sortedMap/tableQueries.ts"
 import * as SortedMap from "./SortedMap.ts"
 
@@ -41,7 +41,7 @@ export type {
 }
 
 /**
- * A row's key in an index: a tuple of the values by which the index is ordered.
+ * A row's key in an index: a tuple of the values by which the index is ordered. Give it the same length for every row.
  *
  * @category models
  * @since 0.8.0
@@ -59,7 +59,7 @@ export type Cursor<K, Parts> = Parts extends IndexKey ? readonly [...Parts, K] :
 type Prefix<A> = A extends readonly [...infer Rest, unknown] ? A | Prefix<readonly [...Rest]> : A | readonly []
 
 /**
- * A range of an index. Each bound has the leading elements of a `Cursor`.
+ * A range of an index. Each bound has the leading elements of a `Cursor`, so `from` and `to` repeat the `prefix`.
  *
  * @category models
  * @since 0.8.0
@@ -127,6 +127,12 @@ type WithoutUnique<U> = [U] extends [never] ? unknown : "this table has a unique
 /** In a nested call, TypeScript first checks the other arguments, while `I` is still unknown. They must pass then. */
 type IndexName<I> = unknown extends I ? string : keyof I
 
+type ReturningKeys<F> = {
+  [N in keyof F]: F[N] extends (...args: never) => infer A
+    ? [A] extends [void] ? "this index function never returns a key" : unknown
+    : unknown
+}
+
 type KeyIn<I, N> = N extends keyof I ? I[N] : IndexKey
 
 /** The names of the indexes whose key starts with a number. */
@@ -157,13 +163,21 @@ export const schema = <
   V extends Constraint,
   F extends Record<string, (row: V["Type"], key: K["Type"]) => IndexKey | undefined>,
   U extends keyof F = never
->(key: K, row: V, { indexes, unique = [] }: { readonly indexes: F; readonly unique?: ReadonlyArray<U> }) => {
+>(
+  key: K,
+  row: V,
+  { indexes, unique = [] }: { readonly indexes: F & NoInfer<ReturningKeys<F>>; readonly unique?: ReadonlyArray<U> }
+) => {
   const unknown = unique.find((name) => !Object.hasOwn(indexes, name))
   if (unknown !== undefined) throw new TypeError(`\`unique\` lists ${String(unknown)}, which is not an index`)
   return schemaOf<K, V, { [N in keyof F]: NonNullable<ReturnType<F[N]>> }, U>(
     key,
     row,
-    Object.entries(indexes).map(([name, keyOf]) => ({ name, keyOf, isUnique: unique.some((each) => each === name) }))
+    Object.entries<TableIndex.Index["keyOf"]>(indexes).map(([name, keyOf]) => ({
+      name,
+      keyOf,
+      isUnique: unique.some((each) => each === name)
+    }))
   )
 }
 
@@ -189,7 +203,10 @@ export const fromIterable = <K extends Key, V, I, U>(
 ): Table<K, V, I, U> => {
   const indexes = indexesOf(schema.ast)
   if (indexes === undefined) throw new TypeError("a table needs the schema that `Table.schema` has returned")
-  return new Table(BulkLoad.withoutPauses(BulkLoad.load<K, V>([...entries])), indexes)
+  const rows = [...entries]
+  // A row for which an index function throws must fail this call, and not a later restore.
+  for (const [key, row] of rows) for (const index of indexes) TableIndex.positionOf(index, key, row)
+  return new Table(BulkLoad.withoutPauses(BulkLoad.load<K, V>(rows)), indexes)
 }
 
 /**
@@ -310,12 +327,12 @@ export const trySet: {
 export const tryModify: {
   <K extends Key, V, I, U>(
     key: NoInfer<K>,
-    f: (row: V) => NoInfer<V>
+    f: NoInfer<(row: V) => V>
   ): (self: Table<K, V, I, U>) => Result.Result<Table<K, V, I, U>, Conflict<K, U>>
   <K extends Key, V, I, U>(
     self: Table<K, V, I, U>,
     key: NoInfer<K>,
-    f: (row: V) => NoInfer<V>
+    f: NoInfer<(row: V) => V>
   ): Result.Result<Table<K, V, I, U>, Conflict<K, U>>
 } = dual(
   3,
@@ -355,12 +372,12 @@ export const set: {
 export const modify: {
   <K extends Key, V, I, U>(
     key: NoInfer<K>,
-    f: (row: V) => NoInfer<V>
+    f: NoInfer<(row: V) => V>
   ): (self: Table<K, V, I, U> & WithoutUnique<U>) => Table<K, V, I, U>
   <K extends Key, V, I, U>(
     self: Table<K, V, I, U> & WithoutUnique<U>,
     key: NoInfer<K>,
-    f: (row: V) => NoInfer<V>
+    f: NoInfer<(row: V) => V>
   ): Table<K, V, I, U>
 } = dual(3, (self: Queries.AnyTable, key: Key, f: (row: unknown) => unknown) => orThrow(tryModify(self, key, f)))
 

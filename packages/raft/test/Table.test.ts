@@ -161,6 +161,7 @@ it("rejects an index key that cannot be ordered, and an impure index", () => {
   let calls = 0
   const Odd = Table.schema(Schema.Int, Schema.Any, { indexes: { byRow: (row) => [row ?? calls++] } })
   assert.throws(() => Table.set(Table.empty(Odd), 1, new Date(0)), /index byRow must return an array of numbers/)
+  assert.throws(() => Table.fromIterable(Odd, [[1, ["nested"]]]), /index byRow must return/)
   const table = Table.set(Table.empty(Odd), 1, null)
   Table.first(table, "byRow")
   assert.throws(() => Table.remove(table, 1), /index byRow has returned two keys/)
@@ -169,6 +170,20 @@ it("rejects an index key that cannot be ordered, and an impure index", () => {
 it.each([0, -1, 1.5, NaN])("rejects a limit of %d", (limit) => {
   assert.throws(() => Table.page(tags, "byValue", { limit }), /positive integer/)
   assert.throws(() => Table.expire(tags, "byValue", { now: 1, limit }), /positive integer/)
+})
+
+it("rejects a bound that does not repeat the prefix", () => {
+  assert.throws(() => Table.first(tags, "byValue", { prefix: [1], to: [200] }), /must start with the prefix/)
+  assert.throws(() => Table.page(tags, "byValue", { prefix: [2], from: [1], limit: 1 }), /must start with the prefix/)
+})
+
+it("changes a row to a literal", () => {
+  const Tasks = Table.schema(Schema.Int, Schema.Struct({ status: Schema.Literals(["open", "done"]) }), {
+    indexes: { open: ({ status }) => status === "open" ? [] : undefined }
+  })
+  const tasks = Table.fromIterable(Tasks, [[1, { status: "open" }], [2, { status: "open" }]])
+  const changed = Table.modify(tasks, 1, (task) => ({ ...task, status: "done" }))
+  assert.deepStrictEqual(Array.from(Table.range(changed, "open"), ([id]) => id), [2])
 })
 
 it("a page continues after a removed row, includes a new one, and stays in its range", () => {

@@ -43,9 +43,6 @@ const kindOf = (key: Key): number => {
   )
 }
 
-export const isKey = (value: unknown): value is Key =>
-  Array.isArray(value) ? value.every(isKey) : typeof value !== "object" && kinds.includes(typeof value)
-
 /** Returns the exclusive upper bound of the strings or arrays that start with `prefix`. */
 export const endOf = (prefix: string | ReadonlyArray<Key>): Key => {
   if (typeof prefix !== "string") return [...prefix, top]

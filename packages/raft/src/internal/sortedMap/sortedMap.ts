@@ -121,7 +121,7 @@ export type KeySchema = Schema.Codec<Key, Key>
 export type Constraint = Schema.Codec<unknown, unknown>
 
 export const schema = <K extends KeySchema, V extends Constraint>(key: K, value: V) =>
-  schemaOf<SortedMap<K["Type"], V["Type"]>, K, V>(key, value, {
+  schemaOf<SortedMap<K["Type"], V["Type"]>, SortedMap<K["Encoded"], V["Encoded"]>, K, V>(key, value, {
     is: (input) => input instanceof SortedMap,
     of: (map) => map,
     annotations: { expected: "SortedMap" }
@@ -134,12 +134,17 @@ interface Class<A> {
   readonly annotations: Readonly<Record<string, unknown>>
 }
 
-export const schemaOf = <A extends SortedMap<Key, unknown>, K extends KeySchema, V extends Constraint>(
+export const schemaOf = <
+  A extends SortedMap<Key, unknown>,
+  E extends SortedMap<Key, unknown>,
+  K extends KeySchema,
+  V extends Constraint
+>(
   key: K,
   value: V,
-  { annotations, is, of }: Class<A>
+  { annotations, is, of }: Class<A & E>
 ) =>
-  Schema.declareConstructor<A, SortedMap<K["Encoded"], V["Encoded"]>>()(
+  Schema.declareConstructor<A, E>()(
     [key, value],
     ([key, value]) => {
       const parse = SchemaParser.decodeUnknownEffect(Schema.Array(Schema.Tuple([key, value])))
@@ -156,10 +161,10 @@ export const schemaOf = <A extends SortedMap<Key, unknown>, K extends KeySchema,
       representation: { id: schemaId, payload: null },
       ...annotations,
       toCodec: ([key, value]) =>
-        Schema.link<SortedMap<K["Encoded"], V["Encoded"]>>()(
+        Schema.link<E>()(
           Schema.Array(Schema.Tuple([key, value])),
           SchemaTransformation.transform({
-            decode: (entries): SortedMap<K["Encoded"], V["Encoded"]> => of(fromIterable(entries)),
+            decode: (entries): E => of(fromIterable(entries)),
             encode: (map) => Array.from(map)
           })
         )

@@ -115,7 +115,7 @@ export const schema = <K extends KeySchema, V extends Constraint, I, U>(
   row: V,
   indexes: ReadonlyArray<Index>
 ) =>
-  schemaOf<Table<K["Type"], V["Type"], I, U>, K, V>(key, row, {
+  schemaOf<Table<K["Type"], V["Type"], I, U>, Table<K["Encoded"], V["Encoded"], I, U>, K, V>(key, row, {
     is: (value) => value instanceof Table,
     of: (map) => Table.of(map, indexes),
     annotations: { expected: "Table", [annotation]: indexes }

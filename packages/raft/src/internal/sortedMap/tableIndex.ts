@@ -2,10 +2,16 @@
 import { messageOf } from "../primitives/defects.ts"
 import * as Btree from "./btree.ts"
 import * as BulkLoad from "./bulkLoad.ts"
-import { isKey, type Key } from "./keyOrder.ts"
+import type { Key } from "./keyOrder.ts"
+
+/** An array could be mutated after the index has stored it. */
+type Scalar = number | string | bigint | boolean
+
+const isScalar = (value: unknown): value is Scalar =>
+  typeof value === "string" || typeof value === "number" || typeof value === "boolean" || typeof value === "bigint"
 
 /** Always a tuple, so that the prefix `["acme"]` cannot match the tenant `acme2`. */
-export type IndexKey = readonly [] | readonly [Key, ...Array<Key>]
+export type IndexKey = readonly [] | readonly [Scalar, ...Array<Scalar>]
 
 export interface Index {
   readonly name: string
@@ -36,7 +42,7 @@ export const positionOf = (index: Index, key: Key, row: unknown): Position | und
   }
   if (parts === undefined) return undefined
   // An array from a spread would have spare capacity.
-  if (isKey(parts) && typeof parts === "object") return parts.toSpliced(parts.length, 0, key)
+  if (Array.isArray(parts) && parts.every(isScalar)) return Array<Key>().concat(parts, [key])
   throw new IndexError(
     index,
     "must return an array of numbers, strings, booleans or bigints, or undefined to omit a row"

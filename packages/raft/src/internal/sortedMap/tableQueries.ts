@@ -21,7 +21,20 @@ export const entryOf = ({ root }: AnyTable, key: Key): [Key, unknown] => {
   return entry
 }
 
+/** With `{ prefix: [user], to: [time] }`, the time would be compared with the user, and select the wrong rows. */
+const checkRange = (range: Range): void => {
+  if (Array.isArray(range)) throw new TypeError("a range is an object, as in `{ prefix: [key] }`")
+  const { from, prefix, to } = range
+  for (const bound of [from, to]) {
+    if (prefix === undefined || bound === undefined) continue
+    if (compare(bound, prefix) < 0 || compare(bound, endOf(prefix)) >= 0) {
+      throw new TypeError("`from` and `to` must start with the prefix, as in `{ prefix: [user], to: [user, time] }`")
+    }
+  }
+}
+
 export function* range(table: AnyTable, name: string, part: Range = {}): Generator<[Key, unknown], void> {
+  checkRange(part)
   for (const [, key] of positions(table, name, part)) yield entryOf(table, key)
 }
 
@@ -38,6 +51,7 @@ export interface PageOptions extends Range {
 
 export const page = (table: AnyTable, name: string, { cursor, limit, ...all }: PageOptions) => {
   checkLimit(limit)
+  checkRange(all)
   const rest = cursor && (all.isBackwards === true ? { to: min(all.to, cursor) } : { from: max(all.from, cursor) })
   const entries: Array<[Key, unknown]> = []
   let last: Position = []

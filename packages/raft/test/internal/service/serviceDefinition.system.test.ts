@@ -31,6 +31,7 @@ const mistakes = [
   [`Table.set(table, 1, "a")`, "use trySet or tryModify"],
   [`Table.first(table, "byNam", {})`, `'"byName" | "bySize"'`],
   [`Table.first(table, "byName", { prefix: [1] })`, "'number' is not assignable to type 'string'"],
+  ["Table.schema(Schema.Int, Schema.Int, { indexes: { at: (at) => { [at] } } })", "never returns a key"],
   [`Table.due(table, "byName")`, `parameter of type '"bySize"'`],
   [`table.pipe(Table.get("1"))`, "'string' is not assignable to parameter of type 'number'"]
 ] as const
