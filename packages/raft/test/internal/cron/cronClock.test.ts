@@ -19,7 +19,10 @@ it.effect("on a test clock, a monthly job sets no timer before its occurrence, a
       const gauge = (yield* Metric.snapshot).find(({ id }) => id.endsWith("work_last_success_timestamp_seconds"))
       assert.closeTo(gauge?.type === "Gauge" ? Number(gauge.state.value) : 0, occurrence / 1000, 1)
     }
-  }).pipe(Effect.provide(Layer.provide(monthly, RaftNode.layerMemory([Locks.layer])))))
+  }).pipe(
+    Effect.provide(Layer.provide(monthly, RaftNode.layerMemory([Locks.layer]))),
+    Effect.provideService(Metric.MetricRegistry, new Map())
+  ))
 
 it.effect.each(["spread", "inherited"])(
   "a sleep follows the jumps of a %s clock within a minute",

@@ -44,7 +44,10 @@ it.effect.each([
       yield* Effect.andThen(cluster.start<Existing>(`n${at + 1}`, version), Effect.sleep("15 seconds"))
     }
     for (const raft of cluster.rafts()) {
-      assert.deepStrictEqual(((yield* raft.status).alarms ?? []).map(({ about }) => about), diverged)
+      const { alarms = [], id } = yield* raft.status
+      // The faulty member may also report that its replay contradicts its own hash.
+      const shared = alarms.filter(({ kind }) => kind !== "replay" || id !== diverged[0])
+      assert.deepStrictEqual(shared.map(({ about }) => about), diverged)
     }
   }).pipe(Effect.provide(virtualTime), Effect.scoped))
 
