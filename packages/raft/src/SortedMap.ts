@@ -42,7 +42,8 @@ export type {
 /**
  * A key range from `from` (inclusive) to `to` (exclusive). Either bound may be a prefix of an array key: `[time]` sorts
  * before every `[time, name]`. `isBackwards` only reverses the iteration order, so `from` is still the lower bound.
- * `prefix` narrows the range to the keys that start with it: `["a"]` matches `["a", 1]`, but not `["ab", 1]`.
+ * `prefix` narrows the range to the keys that start with it: `["a"]` matches `["a", 1]`, but not `["ab", 1]`. Each
+ * bound must then start with it too.
  *
  * @category models
  * @since 0.3.0
@@ -50,11 +51,11 @@ export type {
 export type Range = Sorted.Range
 
 /** Lets a literal key, such as `"a"`, be looked up in a map of strings. */
-type Widened<K> = K extends string ? string
-  : K extends number ? number :
-  K extends bigint ? bigint :
-  K extends boolean ? boolean
-  : ReadonlyArray<Key>
+type Widened<K> = K extends object ? never
+  : K extends string ? string :
+  K extends number ? number :
+  K extends bigint ? bigint
+  : boolean
 
 /**
  * Checks whether a value is a `SortedMap`.
@@ -174,8 +175,10 @@ const next = <A>(entries: IterableIterator<A>): Option.Option<A> => {
  * @category getters
  * @since 0.3.0
  */
-export const range = <K extends Key, V>(self: SortedMap<K, V>, range: Range = {}): IterableIterator<[K, V]> =>
-  Sorted.within(self, range)
+export const range = <K extends Key, V>(self: SortedMap<K, V>, range: Range = {}): IterableIterator<[K, V]> => {
+  Sorted.checkRange(range)
+  return Sorted.within(self, range)
+}
 
 /**
  * Returns the rank of `key`: the number of keys that sort before it.
@@ -189,7 +192,8 @@ export const countBefore: {
 } = dual(2, <K extends Key, V>({ root }: SortedMap<K, V>, key: Key): number => Btree.rankOf(root, key))
 
 /**
- * Returns a map with the entry added, replacing any entry with the same key.
+ * Returns a map with the entry added, replacing any entry with the same key. In a pipeline, a literal key needs type
+ * arguments, as in `set<string, number>("a", 1)`. So does `remove`.
  *
  * @category transforming
  * @since 0.3.0

@@ -122,7 +122,8 @@ it("a prefix selects the strings or arrays that start with it", () => {
   const found = (range: SortedMap.Range) => Array.from(SortedMap.range(map, range), ([, at]) => at)
   assert.deepStrictEqual(found({ prefix: "" }), [0, 1, 2, 3, 4])
   assert.deepStrictEqual(found({ prefix: "a\uffff" }), [2, 3])
-  assert.deepStrictEqual(found({ prefix: "a", from: "ab", to: "z" }), [1, 2, 3])
+  assert.deepStrictEqual(found({ prefix: "a", from: "ab" }), [1, 2, 3])
+  assert.throws(() => found({ prefix: ["a"], to: [2] }), /must start with the prefix/)
   assert.deepStrictEqual(found({ prefix: ["a"], isBackwards: true }), [7, 6, 5])
 })
 

@@ -93,6 +93,16 @@ export const fromIterable = <K extends Key, V>(entries: Iterable<readonly [K, V]
   return new SortedMap(root)
 }
 
+/** With `{ prefix: [user], to: [time] }`, the time would be compared with the user, and select the wrong rows. */
+export const checkRange = ({ from, prefix, to }: Range): void => {
+  for (const bound of [from, to]) {
+    if (prefix === undefined || bound === undefined) continue
+    if (compare(bound, prefix) < 0 || compare(bound, endOf(prefix)) >= 0) {
+      throw new TypeError("`from` and `to` must start with the prefix, as in `{ prefix: [user], to: [user, time] }`")
+    }
+  }
+}
+
 /** Iterates over the entries in a key range, in order. */
 export function* within<K extends Key, V>(
   { root }: SortedMap<K, V>,

@@ -1,7 +1,7 @@
 /** Reads of a table's indexes. `Table.ts` adds the types of their names and keys. */
 import * as Btree from "./btree.ts"
 import { compare, endOf, type Key, max, min } from "./keyOrder.ts"
-import { type Range, SortedMap, within } from "./sortedMap.ts"
+import { checkRange, type Range, SortedMap, within } from "./sortedMap.ts"
 import type { Table } from "./table.ts"
 import { type Position, positionOf, type Tree } from "./tableIndex.ts"
 
@@ -21,19 +21,8 @@ export const entryOf = ({ root }: AnyTable, key: Key): [Key, unknown] => {
   return entry
 }
 
-/** With `{ prefix: [user], to: [time] }`, the time would be compared with the user, and select the wrong rows. */
-const checkRange = (range: Range): void => {
-  if (Array.isArray(range)) throw new TypeError("a range is an object, as in `{ prefix: [key] }`")
-  const { from, prefix, to } = range
-  for (const bound of [from, to]) {
-    if (prefix === undefined || bound === undefined) continue
-    if (compare(bound, prefix) < 0 || compare(bound, endOf(prefix)) >= 0) {
-      throw new TypeError("`from` and `to` must start with the prefix, as in `{ prefix: [user], to: [user, time] }`")
-    }
-  }
-}
-
 export function* range(table: AnyTable, name: string, part: Range = {}): Generator<[Key, unknown], void> {
+  if (Array.isArray(part)) throw new TypeError("a range is an object, as in `{ prefix: [key] }`")
   checkRange(part)
   for (const [, key] of positions(table, name, part)) yield entryOf(table, key)
 }
