@@ -8,6 +8,7 @@ import type { Conflict } from "../../statements/openTransaction.ts"
 import { keysDenialInVersion1 } from "../../statements/protocol/rejections.ts"
 import type { Outcome, Rejection, ResultSet } from "../../statements/protocol/statement.ts"
 import { interrupted } from "../../statements/statementTimeout.ts"
+import * as MissingFeatures from "./missingFeatures.ts"
 
 type Failed = Effect.Effect<never, SqlError.SqlError>
 
@@ -29,7 +30,10 @@ const advice = new Map([
 ])
 
 /** The client adds the advice, because changing the message on a member would change the result digest. */
-const withAdvice = (message: string): string => advice.has(message) ? `${message}. ${advice.get(message)}` : message
+const withAdvice = (message: string): string => {
+  const found = advice.get(message) ?? MissingFeatures.remedyFor(message)
+  return found === undefined ? message : `${message}${message.endsWith("?") ? "" : "."} ${found}`
+}
 
 /** Outside a trigger, SQL can raise its own message only as an invalid JSON path. */
 const raisedViolation = /^bad JSON path: '(FOREIGN KEY constraint failed: .*)'$/s

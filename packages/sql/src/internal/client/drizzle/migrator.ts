@@ -45,6 +45,10 @@ const migrating = <A, E>(
 ) => {
   const started = new Set<MigrationFile>()
   const apply = Effect.fnUntraced(function*(file: MigrationFile, advice?: string) {
+    if (file.encodingError !== undefined) {
+      const message = `cannot read ${file.path}, so no migration was applied: ${file.encodingError.message}`
+      return yield* new Migrator.MigrationError({ kind: "Failed", message, cause: file.encodingError })
+    }
     started.add(file)
     for (const text of stringsOf(file.text)) {
       const detail = `${advice ?? ""}The SQL starts with: ${text.slice(0, maxExcerpt).replaceAll(/\s+/g, " ")}`

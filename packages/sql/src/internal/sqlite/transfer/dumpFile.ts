@@ -1,4 +1,5 @@
 /** Loads a SQL dump into a new database, one statement at a time. The dump can reach no other file. */
+import { breaksIn, Decoder, EncodingError, encodingOf } from "@effect-raft/storage/shared/SqlText"
 import { statSync } from "node:fs"
 import { constants, DatabaseSync } from "node:sqlite"
 import { errcodeOf, messageOf } from "../../statements/errcode.ts"
@@ -13,14 +14,11 @@ const chunkBytes = 64 * 1024
 /** The maximum number of characters in one statement. */
 const maxLength = 128 * 1024 * 1024
 
-/** Windows PowerShell writes redirected output as UTF-16. */
-const encodingOf = (file: string): string =>
-  ({ fffe: "utf-16le", feff: "utf-16be" })[bytesAt(file, 0, 2).toString("hex")] ?? "utf-8"
-
 /** Whether the file is readable and starts like a SQL script. */
 export const isDump = (file: string): boolean => {
   try {
-    const start = statSync(file).isFile() ? new TextDecoder(encodingOf(file)).decode(bytesAt(file, 0, chunkBytes)) : ""
+    const head = statSync(file).isFile() ? bytesAt(file, 0, chunkBytes) : new Uint8Array()
+    const start = new TextDecoder(encodingOf(head)).decode(head)
     return /^\s*(?:--|\/\*|\.[a-z]{4}|(?:pragma|begin|create|drop|insert|attach)\b)/i.test(start)
   } catch {
     return false
@@ -31,30 +29,23 @@ const invalid = (line: number, message: string) => new Rejection("Source", `line
 
 const truncated = "so the dump is incomplete. Create it again"
 
-const breaksIn = (text: string): number => text.split("\n").length - 1
-
 /** Yields each statement with its line. */
 function* statementsIn(file: string): Generator<{ sql: string; tokens: Tokens; line: number }> {
-  const decoder = new TextDecoder(encodingOf(file), { fatal: true })
+  const [decoder, { size }] = [new Decoder(), statSync(file)]
   let [text, line, position] = ["", 1, 0]
   for (let isEnd = false; !isEnd;) {
     if (text.length > maxLength) throw invalid(line, "the statement exceeds 128 MiB. Import the database file instead")
     // Double the text while a statement is incomplete, so that scanning it again takes linear time in total.
     const bytes = bytesAt(file, position, Math.max(chunkBytes, Math.min(text.length, maxLength - text.length)))
     position += bytes.length
-    isEnd = bytes.length === 0
+    isEnd = bytes.length === 0 || position >= size
     try {
-      text += decoder.decode(bytes, { stream: !isEnd })
-    } catch {
-      // The first three bytes may belong to the previous chunk's last character.
-      const lossy = new TextDecoder(decoder.encoding).decode(bytes)
-      const at = line + breaksIn(text + lossy.substring(0, lossy.indexOf("\ufffd", 3)))
-      throw invalid(at, "it is not valid UTF-8. Save the dump as UTF-8, or import the database file")
+      text += decoder.decode(bytes, isEnd)
+    } catch (error) {
+      throw error instanceof EncodingError
+        ? invalid(error.line, `it ${error.problem}, or import the database file`)
+        : error
     }
-    const nul = text.indexOf("\0")
-    if (nul >= 0) throw invalid(line + breaksIn(text.slice(0, nul)), "it contains a NUL character")
-    // Some Windows tools end a file with Ctrl-Z.
-    if (isEnd && text.endsWith("\u001a")) text = text.slice(0, -1)
     let done = 0
     for (const tokens of statementsOf(text)) {
       const [start, end] = [tokens[0]?.start ?? 0, tokens.at(-1)?.end ?? 0]
