@@ -18,7 +18,7 @@ import * as Effect from "effect/Effect"
 import type { Migrator, SqlClient, SqlError } from "effect/sql"
 import { runInTransaction, services } from "./internal/client/connection/promiseServices.ts"
 import { migrateJournal } from "./internal/client/drizzle/migrator.ts"
-import { type RunResult, Session, transactions } from "./internal/client/drizzle/session.ts"
+import { type RunResult, servicesOf, Session } from "./internal/client/drizzle/session.ts"
 
 export type { RunResult }
 
@@ -116,4 +116,4 @@ export const migrate = (
 export const runEffect = <Schema extends Record<string, unknown>, A, E>(
   transaction: Transaction<Schema>,
   effect: Effect.Effect<A, E, SqlClient.SqlClient>
-): Promise<A> => runInTransaction(transactions.get(transaction), effect)
+): Promise<A> => runInTransaction(servicesOf(transaction), effect)

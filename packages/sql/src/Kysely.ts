@@ -6,13 +6,12 @@
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { SqlClient } from "effect/sql"
-import { type Dialect, Kysely, type KyselyConfig, type Transaction, type TransactionBuilder } from "kysely"
-import { runInTransaction, type Services, services } from "./internal/client/connection/promiseServices.ts"
-import * as Client from "./internal/client/connection/sqlClient.ts"
+import { type Dialect, Kysely, type KyselyConfig, type Transaction } from "kysely"
+import { runInTransaction, services } from "./internal/client/connection/promiseServices.ts"
+import type * as Client from "./internal/client/connection/sqlClient.ts"
 import * as Dialects from "./internal/client/kysely/dialect.ts"
 import * as Driver from "./internal/client/kysely/driver.ts"
-import { withLazyInsertIds } from "./internal/client/kysely/lazyInsertId.ts"
-import * as OutsideWrites from "./internal/client/transactions/outsideWrites.ts"
+import { withRetries } from "./internal/client/kysely/retries.ts"
 
 /**
  * Options for `make`, including Kysely's `plugins` and `log`.
@@ -44,41 +43,13 @@ const dialectFor = Effect.fnUntraced(function*(purpose: Client.Purpose) {
  */
 export const dialect: Effect.Effect<Dialect, never, SqlClient.SqlClient | Scope> = dialectFor("interactive")
 
-/** Runs a Kysely callback in the current transaction. An exception becomes a defect, which `runPromise` rethrows. */
-const inTransaction = <DB, A>(callback: (transaction: Transaction<DB>) => Promise<A>, options: Options) =>
-  Effect.flatMap(Effect.context<SqlClient.SqlClient>(), (context) => {
-    const database = new Kysely<DB>({ ...options, dialect: Dialects.make(Driver.make(context, "joined")) })
-    return Effect.promise(() => database.transaction().execute((each) => callback(withLazyInsertIds(each))))
-  })
-
-/** Replaces a builder's `execute` with a version that retries. Every isolation level is serializable. */
-const withRetries = <DB>(
-  builder: TransactionBuilder<DB>,
-  context: Services,
-  options: Options,
-  isReadOnly: boolean
-): TransactionBuilder<DB> => {
-  const writePurpose = options.withoutForeignKeys === true ? "withoutForeignKeys" : "ordinary"
-  const purpose = isReadOnly ? "readOnly" : writePurpose
-  const { setAccessMode, setIsolationLevel } = builder
-  const overrides: Pick<TransactionBuilder<DB>, "execute" | "setAccessMode" | "setIsolationLevel"> = {
-    execute: (callback) =>
-      Effect.runPromiseWith(context)(
-        Driver.withKyselyAdvice(Client.withPurpose(purpose, inTransaction(OutsideWrites.track(callback), options)))
-      ),
-    setAccessMode: (mode) => withRetries(setAccessMode.call(builder, mode), context, options, mode === "read only"),
-    setIsolationLevel: (level) => withRetries(setIsolationLevel.call(builder, level), context, options, isReadOnly)
-  }
-  return Object.assign(builder, overrides)
-}
-
 /**
  * Creates a `Kysely` for the current `SqlClient`, of a member or of a remote client. Its promises reject with
- * `SqlError`.
+ * `SqlError`, whose stack names the statement and its caller. A blob is read as a `Buffer`.
  *
- * Like `withTransaction`, its `transaction().execute(callback)` runs the callback again after a conflict. Other
- * transactions are not retried (see `dialect`): those from `startTransaction()`, and those of any instance that
- * `withPlugin` returns.
+ * Like `withTransaction`, its `transaction().execute(callback)` runs the callback again after a conflict, also on
+ * a derived instance such as that of `withPlugin`. The transactions of `startTransaction()` and of a `Migrator` are not
+ * retried: see `dialect`.
  *
  * Its queries join no surrounding `sql.withTransaction`, and keep the `Sql.Consistency` and `Sql.StatementTimeout` of
  * this call. To cancel a query, pass a `signal` with `inflightQueryAbortStrategy: "cancel query"`.
@@ -88,14 +59,10 @@ const withRetries = <DB>(
  */
 export const make = <DB>(options: Options = {}): Effect.Effect<Kysely<DB>, never, SqlClient.SqlClient | Scope> =>
   Effect.gen(function*() {
-    const context = yield* services
-    class ReplicatedKysely extends Kysely<DB> {
-      override transaction(): TransactionBuilder<DB> {
-        return withRetries(super.transaction(), context, options, false)
-      }
-    }
+    const writePurpose = options.withoutForeignKeys === true ? "withoutForeignKeys" : "ordinary"
     const purpose = options.withoutForeignKeys === true ? "interactiveWithoutForeignKeys" : "interactive"
-    return new ReplicatedKysely({ ...options, dialect: yield* dialectFor(purpose) })
+    const db = new Kysely<DB>({ ...options, dialect: yield* dialectFor(purpose) })
+    return withRetries(db, { services: yield* services, config: options, writePurpose })
   })
 
 /**

@@ -112,6 +112,39 @@ describe.each(backends)("Kysely on %s", (_, backend) => {
     expect(await balanceOf(db)).toBe(40)
   })
 
+  test("retries on every derived instance, with that instance's plugins", async (db) => {
+    await open(db, "a")
+    const retriedColumn = async (derived: Kysely<Tables>) => {
+      let attempts = 0
+      const row = await derived.transaction().execute(async (trx) => {
+        await increment(trx)
+        if (++attempts === 1) await increment(db)
+        return trx.selectFrom("accounts").selectAll().executeTakeFirstOrThrow()
+      })
+      expect(attempts).toBe(2)
+      return Object.keys(row)[1]
+    }
+    const typed = db.$pickTables<"accounts">().$omitTables<never>().$extendTables<{}>().withTables<{}>()
+    for (const derived of [typed, db.withSchema("main"), db.withoutPlugins().withPlugin(new CamelCasePlugin())]) {
+      expect(await retriedColumn(derived)).toBe("ownerName")
+    }
+    expect(await db.connection().execute((one) => retriedColumn(one.withoutPlugins()))).toBe("owner_name")
+  })
+
+  test("reads a blob as a Buffer", async (db) => {
+    await open(db, "a")
+    const blob = sql<Buffer>`x'01ff'`.as("blob")
+    const check = async (on: Kysely<Tables>) => {
+      for (const query of [on.selectNoFrom(blob), on.updateTable("accounts").set({ balance: 1 }).returning(blob)]) {
+        const rows = await query.execute()
+        for await (const row of query.stream()) rows.push(row)
+        expect(rows.map((row) => row.blob.toString("hex"))).toEqual(["01ff", "01ff"])
+      }
+    }
+    await check(db)
+    await db.transaction().execute(check)
+  })
+
   test("queues transactions that cannot be retried", async (db) => {
     await open(db, "a")
     await times(10, async () => {

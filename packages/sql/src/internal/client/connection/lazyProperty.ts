@@ -8,7 +8,10 @@ function copy(this: object): unknown {
   return Object.setPrototypeOf({ ...this }, Object.getPrototypeOf(this))
 }
 
-const finalizers = new WeakMap<object, Array<() => void>>()
+/** A source carries its finalizers, because an ORM's driver may come from another copy of this package. */
+const finalizers = Symbol.for("@effect-raft/sql/lazyProperty/finalizers")
+
+const finalizersOf = (source: object): Array<() => void> => Reflect.get(source, finalizers) ?? []
 
 /** The property is lazy until `makePlain(source)`. */
 export const withLazy = <A extends object, Key extends keyof A>(
@@ -22,7 +25,8 @@ export const withLazy = <A extends object, Key extends keyof A>(
     Reflect.defineProperty(target, key, { value, writable: true })
     Reflect.deleteProperty(target, inspect)
   }
-  finalizers.set(source, [...finalizers.get(source) ?? [], () => set(target[key])])
+  const value = [...finalizersOf(source), () => set(target[key])]
+  Object.defineProperty(source, finalizers, { value, configurable: true })
   Object.defineProperty(target, inspect, { value: copy, configurable: true })
   return Object.defineProperty(target, key, { get, set, configurable: true, enumerable: true })
 }
@@ -34,13 +38,13 @@ export const withDerived = <A extends object, Key extends keyof A>(
   get: () => A[Key],
   source: object
 ): A => {
-  finalizers.get(source)?.push(() => makePlain(target))
+  finalizersOf(source).push(() => makePlain(target))
   return withLazy(target, key, get)
 }
 
-export const hasLazy = (source: object): boolean => finalizers.has(source)
+export const hasLazy = (source: object): boolean => finalizersOf(source).length > 0
 
 export const makePlain = (source: object): void => {
-  for (const finalize of finalizers.get(source) ?? []) finalize()
-  finalizers.delete(source)
+  for (const finalize of finalizersOf(source).splice(0)) finalize()
+  Reflect.deleteProperty(source, finalizers)
 }

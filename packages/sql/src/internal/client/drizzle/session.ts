@@ -3,6 +3,7 @@
  * connection, so here each attempt of a transaction gets a session of its own.
  */
 import type { BatchItem } from "drizzle-orm/batch"
+import { is } from "drizzle-orm/entity"
 import type { Logger } from "drizzle-orm/logger"
 import type { RelationalSchemaConfig, TablesRelationalConfig } from "drizzle-orm/relations"
 import { type SQLiteAsyncDialect, SQLiteSession, SQLiteTransaction } from "drizzle-orm/sqlite-core"
@@ -12,6 +13,7 @@ import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql"
 import type { Services } from "../connection/promiseServices.ts"
 import { withPurpose } from "../connection/sqlClient.ts"
+import { runForCaller } from "../orm/callerErrors.ts"
 import * as OutsideWrites from "../transactions/outsideWrites.ts"
 import { withExactIntegers } from "./relations.ts"
 import { unrounded } from "./rounding.ts"
@@ -31,8 +33,10 @@ interface Settings<Tables extends TablesRelationalConfig> {
   readonly schema: RelationalSchemaConfig<Tables> | undefined
 }
 
-/** The services of each Drizzle transaction. */
-export const transactions = new WeakMap<object, Services>()
+/** A transaction carries its services, because `runEffect` may come from another copy of this package. */
+const servicesKey = Symbol.for("@effect-raft/sql/DrizzlePromise/services")
+
+export const servicesOf = (transaction: object): Services | undefined => Reflect.get(transaction, servicesKey)
 
 class Transaction<Schema extends Record<string, unknown>, Tables extends TablesRelationalConfig>
   extends SQLiteTransaction<"async", RunResult, Schema, Tables>
@@ -85,7 +89,7 @@ export class Session<Schema extends Record<string, unknown>, Tables extends Tabl
     return this.#atomically(Effect.flatMap(Effect.context<SqlClient.SqlClient>(), (services) => {
       const session = new Session<Schema, Tables>(services, this.#settings)
       const transaction = new Transaction<Schema, Tables>("async", dialect, session, schema)
-      transactions.set(transaction, services)
+      Object.defineProperty(transaction, servicesKey, { value: services })
       return Effect.promise(() => attempt(transaction))
     }))
   }
@@ -93,12 +97,20 @@ export class Session<Schema extends Record<string, unknown>, Tables extends Tabl
   batch(items: ReadonlyArray<BatchItem<"sqlite">>): Promise<unknown> {
     return this.#proxy(false, (queries) => {
       for (const { params, sql } of queries) this.#settings.logger.logQuery(sql, params)
-      return this.#atomically(Effect.forEach(queries, (query, at) => execute(query, items[at] instanceof SQLiteRaw)))
+      const failed = new Map<unknown, string>()
+      const all = Effect.forEach(queries, (query, at) =>
+        execute(query, is(items[at], SQLiteRaw)).pipe(
+          Effect.tapError((error) => Effect.sync(() => failed.set(error, query.sql)))
+        ))
+      return this.#atomically(all, failed)
     }).batch(items)
   }
 
-  #atomically<A, E>(effect: Effect.Effect<A, E, SqlClient.SqlClient>): Promise<A> {
-    return Effect.runPromiseWith(this.#services)(withPurpose("ordinary", effect))
+  #atomically<A, E>(
+    effect: Effect.Effect<A, E, SqlClient.SqlClient>,
+    failedQueries?: ReadonlyMap<unknown, string>
+  ): Promise<A> {
+    return runForCaller(this.#services, withPurpose("ordinary", effect), (error) => failedQueries?.get(error))
   }
 
   #proxy(isRaw: boolean, runBatch?: AsyncBatchRemoteCallback): SQLiteRemoteSession<Schema, Tables> {

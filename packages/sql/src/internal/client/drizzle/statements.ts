@@ -3,9 +3,9 @@ import type { RemoteCallback } from "drizzle-orm/sqlite-proxy"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import { SqlClient } from "effect/sql"
-import { Buffer } from "node:buffer"
 import { kindOf } from "../../statements/parsing/statementKind.ts"
 import { narrowed } from "../connection/largeIntegers.ts"
+import { blobAsBuffer } from "../orm/buffers.ts"
 
 interface Query {
   readonly sql: string
@@ -14,10 +14,7 @@ interface Query {
 }
 
 /** Drizzle's column types expect buffers and numbers. An integer that a number would round stays a `bigint`. */
-const driverValueOf = (value: unknown): unknown => {
-  if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.byteLength)
-  return narrowed(value)
-}
+const driverValueOf = (value: unknown): unknown => narrowed(blobAsBuffer(value))
 
 const resultOf = Effect.fnUntraced(function*({ method, params, sql }: Query, isRaw: boolean) {
   const statement = (yield* SqlClient.SqlClient).withoutTransforms().unsafe<Record<string, unknown>>(sql, params)

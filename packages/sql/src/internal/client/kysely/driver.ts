@@ -1,4 +1,5 @@
 /** A Kysely driver that runs its statements on a `SqlClient`. */
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -10,6 +11,8 @@ import { quote } from "../../statements/parsing/scanner.ts"
 import type { Written } from "../../statements/protocol/statement.ts"
 import type { Services } from "../connection/promiseServices.ts"
 import type { Purpose } from "../connection/sqlClient.ts"
+import { withBuffers } from "../orm/buffers.ts"
+import { atCaller, runForCaller } from "../orm/callerErrors.ts"
 import { begin, type InteractiveTransaction } from "./interactiveTransaction.ts"
 import { checkIntegers } from "./jsonHelpers.ts"
 import { withInsertId } from "./lazyInsertId.ts"
@@ -44,7 +47,7 @@ const isWritten = (raw: unknown): raw is Written => typeof raw === "object" && r
 const resultOf = <Row>(raw: unknown, query?: object): QueryResult<Row> =>
   isWritten(raw)
     ? withInsertId({ rows: [], numAffectedRows: BigInt(raw.changes) }, query, raw, () => insertIdOf(raw))
-    : { rows: Array.isArray(raw) ? raw : [] }
+    : { rows: Array.isArray(raw) ? raw.map(withBuffers) : [] }
 
 class Connection implements DatabaseConnection {
   readonly #base: Services
@@ -62,6 +65,10 @@ class Connection implements DatabaseConnection {
     return this.#transaction?.context ?? this.#base
   }
 
+  get isMigrating(): boolean {
+    return this.#migration !== undefined
+  }
+
   async executeQuery<Row>(
     { parameters, query, sql }: Pick<CompiledQuery, "parameters" | "sql"> & Partial<CompiledQuery>,
     options?: { readonly signal?: AbortSignal | undefined }
@@ -77,16 +84,20 @@ class Connection implements DatabaseConnection {
       // Hide the error of a cancelled query. Kysely has already rejected the caller's promise, and would print the
       // error.
       if (signal.aborted && options?.signal?.aborted === true) return { rows: [] }
-      throw error
+      throw atCaller(error, sql)
     }
   }
 
   async *streamQuery<Row>({ parameters, query, sql }: CompiledQuery): AsyncIterableIterator<QueryResult<Row>> {
     // Skip the client's name transforms, because Kysely maps column names with its own plugins.
     const { stream } = Context.get(this.services, SqlClient.SqlClient).withoutTransforms().unsafe(sql, parameters)
-    for await (const rows of Stream.toAsyncIterableWith(Stream.chunks(stream), this.services)) {
-      checkIntegers(sql, query, rows)
-      yield resultOf(rows)
+    try {
+      for await (const rows of Stream.toAsyncIterableWith(Stream.chunks(stream), this.services)) {
+        checkIntegers(sql, query, rows)
+        yield resultOf(rows)
+      }
+    } catch (error) {
+      throw atCaller(error, sql)
     }
   }
 
@@ -113,7 +124,7 @@ class Connection implements DatabaseConnection {
     const transactions = this.#transactions
     if (transactions === "joined") return
     const purpose = accessMode === "read only" ? "readOnly" : transactions.purpose
-    this.#transaction = await Effect.runPromiseWith(this.#base)(begin(purpose, transactions.scope))
+    this.#transaction = await runForCaller(this.#base, begin(purpose, transactions.scope))
   }
 
   /**
@@ -121,10 +132,12 @@ class Connection implements DatabaseConnection {
    */
   async end(action: "commit" | "rollback"): Promise<void> {
     if (this.#transaction === undefined) return
-    await Effect.runPromiseWith(this.#base)(withKyselyAdvice(this.#transaction[action]))
+    await runForCaller(this.#base, withKyselyAdvice(this.#transaction[action]))
     this.#transaction = undefined
   }
 }
+
+PackageCopies.shareClass(Connection, "sql/KyselyConnection")
 
 export const own = (connection: DatabaseConnection): Connection => {
   if (connection instanceof Connection) return connection

@@ -2,14 +2,18 @@
  * Keeps the retry of an ORM's transaction from repeating a write that its callback made outside the transaction, as on
  * `db` instead of `tx`. See `docs/guide/orm-rules.md`. Promises carry no services, so the attempt travels in
  * an `AsyncLocalStorage`, which Effect preserves for each fiber.
+ *
+ * The rule: a retry replays the outside writes of earlier attempts, unchanged and in order, and gets their results. No
+ * write runs until that replay is complete, and a partial replay cannot commit.
  */
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type { SqlError } from "effect/sql"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { isDeepStrictEqual } from "node:util"
 import { kindOf } from "../../statements/parsing/statementKind.ts"
-import { changedTableOf, deletes, isIdempotent, mentions, overwrites } from "../../statements/parsing/writeShape.ts"
+import { appends, changedTableOf, isIdempotent, mentions } from "../../statements/parsing/writeShape.ts"
 import type { Request, ResultSet } from "../../statements/protocol/statement.ts"
 import type { MakeRequests } from "../connection/encodeRequest.ts"
 import * as Errors from "../connection/errors.ts"
@@ -22,50 +26,45 @@ type Origin = "autocommit" | "transaction"
 
 interface Write {
   readonly statements: ReadonlyArray<Pick<Request, "bigints" | "form" | "params" | "sql">>
-  readonly tables: ReadonlyArray<string>
-  /** Awaits the result. Undefined once a later write may have undone this one. */
-  result: Commit | undefined
+  readonly changes: ReadonlyArray<{ readonly sql: string; readonly table: string; readonly isAppend: boolean }>
+  readonly result: Commit
 }
 
 interface Attempt {
-  /** The outside writes of all attempts that may have happened. */
+  /** The outside writes of all attempts that may have happened, in order. */
   readonly writes: Set<Write>
-  /** Those of earlier attempts whose results this attempt has not reused. */
-  readonly earlier: Set<Write>
+  /** Those of earlier attempts that this attempt has not replayed. */
+  readonly due: Set<Write>
   /** The queries of this attempt, inside and outside the transaction. */
   readonly reads: Set<string>
   /** Work that outlives the callback, such as a timer, is not restricted. */
   isRunning: boolean
 }
 
-/** The attempts whose callbacks enclose the current code, outermost first. */
-const enclosing = new AsyncLocalStorage<ReadonlyArray<Attempt>>()
+/** The attempts whose callbacks enclose the current code, outermost first. A callback may write through any client. */
+const enclosing = PackageCopies.stateOf(
+  globalThis,
+  "sql/enclosingAttempts",
+  () => new AsyncLocalStorage<ReadonlyArray<Attempt>>()
+)
 
 const running = () => enclosing.getStore()?.filter(({ isRunning }) => isRunning) ?? []
 
-/** Drops the result of each write that a later one may have undone, such as a lock that was taken and released. */
-const forgetUndone = (writes: ReadonlySet<Write>): void => {
-  const [deleted, overwritten] = [new Set<string>(), new Set<string>()]
-  for (const write of [...writes].toReversed()) {
-    const texts = write.statements.map(({ sql }) => sql)
-    const [isDeletion, isOverwrite] = [texts.some(deletes), texts.some(overwrites)]
-    for (const table of write.tables) {
-      if (!isDeletion && deleted.has(table) || isOverwrite && overwritten.has(table)) write.result = undefined
-      if (isDeletion) deleted.add(table)
-      if (isOverwrite) overwritten.add(table)
-    }
-  }
-}
+/** Omits a write that was still in flight when the attempt began, and has since failed. */
+const dueIn = ({ due, writes }: Attempt): ReadonlyArray<Write> => [...due].filter((write) => writes.has(write))
 
 /** Wraps the callback of one transaction. Each call of the result is an attempt. */
 export const track = <Handle, A>(callback: (handle: Handle) => Promise<A>): (handle: Handle) => Promise<A> => {
   const writes = new Set<Write>()
   return async (handle) => {
-    if (writes.size > 0) forgetUndone(writes)
-    const attempt: Attempt = { writes, earlier: new Set(writes), reads: new Set(), isRunning: true }
+    const earlier = writes.size
+    const attempt: Attempt = { writes, due: new Set(writes), reads: new Set(), isRunning: true }
     try {
       // Await inside the storage, because a returned query builder starts only when it is awaited.
-      return await enclosing.run([...running(), attempt], async () => await callback(handle))
+      const result = await enclosing.run([...running(), attempt], async () => await callback(handle))
+      // A write that was left out may have undone one that was replayed.
+      const isPartial = attempt.due.size < earlier && dueIn(attempt).length > 0
+      return isPartial ? await Effect.runPromise(Errors.invalid(repeated)) : result
     } finally {
       attempt.isRunning = false
     }
@@ -82,9 +81,9 @@ const repeated = "a transaction's callback wrote outside the transaction, and no
   "The earlier write is not undone, and this one is rejected. Write through the callback's argument (tx, not db), " +
   "or move the write out of the callback"
 
-const recorded = ({ writes }: Attempt, description: Omit<Write, "result">, commit: Commit): Commit => {
+const recorded = ({ writes }: Attempt, statements: Write["statements"], commit: Commit): Commit => {
   const outcome = Deferred.makeUnsafe<ReadonlyArray<ResultSet>, SqlError.SqlError>()
-  const write = { ...description, result: Deferred.await(outcome) }
+  const write = { statements, changes: changesOf(statements), result: Deferred.await(outcome) }
   writes.add(write)
   return commit.pipe(
     Effect.tapError((error) => Effect.sync(() => mayHaveHappened(error) || writes.delete(write))),
@@ -93,25 +92,26 @@ const recorded = ({ writes }: Attempt, description: Omit<Write, "result">, commi
   )
 }
 
+const changesOf = (statements: Write["statements"]): Write["changes"] =>
+  statements.filter(({ sql }) => kindOf(sql) !== "read" && kindOf(sql) !== "savepoint")
+    .map(({ sql }) => ({ sql, table: changedTableOf(sql) ?? "sqlite_schema", isAppend: appends(sql) }))
+
+/** Whether the retry has read the write's effect too early, or may no longer have it, as with a released lock. */
+const isStale = (write: Write, later: ReadonlyArray<Write>, reads: ReadonlySet<string>): boolean =>
+  write.changes.some(({ isAppend, sql, table }) =>
+    !isIdempotent(sql) && [...reads].some((read) => mentions(read, table)) ||
+    later.some(({ changes }) => changes.some((other) => other.table === table && !(isAppend && other.isAppend)))
+  )
+
 const once = (attempt: Attempt, origin: Origin, steps: ReadonlyArray<Request>, commit: Commit): Commit =>
   Effect.suspend(() => {
     const statements = steps.map(({ bigints, form, params, sql }) => ({ bigints, form, params, sql }))
-    const texts = steps.map(({ sql }) => sql).filter((sql) => kindOf(sql) !== "read" && kindOf(sql) !== "savepoint")
-    const tables = [...new Set(texts.map((sql) => changedTableOf(sql) ?? "sqlite_schema"))]
-    const earlier = [...attempt.earlier].filter((write) =>
-      attempt.writes.has(write) && write.tables.some((table) => tables.includes(table))
-    )
-    if (earlier.length === 0) return recorded(attempt, { statements, tables }, commit)
-    const same = earlier.find((write) => isDeepStrictEqual(write.statements, statements))
-    const hasRead = [...attempt.reads].some((sql) => tables.some((table) => mentions(sql, table)))
-    const isHarmless = same === undefined ? !hasRead && texts.every(overwrites) : texts.every(isIdempotent)
-    if (same?.result !== undefined && origin === "autocommit" && (isHarmless || !hasRead)) {
-      attempt.earlier.delete(same)
-      return same.result
-    }
-    if (!isHarmless) return Errors.invalid(repeated)
-    for (const write of earlier) write.result = undefined
-    return recorded(attempt, { statements, tables }, commit)
+    const [next, ...later] = dueIn(attempt)
+    if (next === undefined) return recorded(attempt, statements, commit)
+    const isReplay = origin === "autocommit" && isDeepStrictEqual(next.statements, statements)
+    if (!isReplay || isStale(next, later, attempt.reads)) return Errors.invalid(repeated)
+    attempt.due.delete(next)
+    return next.result
   })
 
 /** Runs a commit, unless it would repeat a write of an earlier attempt of an enclosing callback. */
@@ -119,3 +119,6 @@ export const guard = (origin: Origin, steps: ReadonlyArray<Request>, commit: () 
   Effect.suspend(() =>
     running().reduce((inner, attempt) => once(attempt, origin, steps, inner), Effect.suspend(commit))
   )
+
+/** Whether `guard` has to see the writes of the current code. */
+export const isGuarded = (): boolean => running().length > 0

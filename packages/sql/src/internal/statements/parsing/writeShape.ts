@@ -25,7 +25,8 @@ const given = /[?:@$]\S*|(?:- )?\d\w*(?: \. \d+)?|null|true|false|current_(?:dat
 
 const plainAssignments = new RegExp(String.raw` set(?: \S+ = (?:${given.source})(?: ,)?)+(?: where | returning | ;|$)`)
 
-export const deletes = (sql: string): boolean => /\bdelete from /.test(outlineOf(sql))
+/** Whether it is an `INSERT` that changes no existing row. */
+export const appends = (sql: string): boolean => /^insert into (?!.* do update )/.test(outlineOf(sql))
 
 /** Whether it is an `UPDATE` or an upsert that computes none of its values. */
 export const overwrites = (sql: string): boolean => {

@@ -1,7 +1,7 @@
 /** Writes that an ORM's transaction callback makes outside its transaction. */
 import * as Drizzle from "@effect-raft/sql/DrizzlePromise"
 import * as Kysely from "@effect-raft/sql/Kysely"
-import { describe, expect, it } from "@effect/vitest"
+import { describe, expect, it, vi } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import { SqlClient } from "effect/sql"
 import { CompiledQuery } from "kysely"
@@ -41,7 +41,15 @@ const setUp = Effect.gen(function*() {
       return [attempts, result]
     })
   }
-  return { contended, drizzle, transactions, writes, drain: async () => (await drizzle.run("DELETE FROM log")).changes }
+  return {
+    contended,
+    drizzle,
+    kysely,
+    sql,
+    transactions,
+    writes,
+    drain: async () => (await drizzle.run("DELETE FROM log")).changes
+  }
 })
 
 describe.each(backends)("outside writes on %s", (_, backend) => {
@@ -97,20 +105,56 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
     expect(await read()).toBe(3)
   })
 
-  test("keeps the last of the values that retries assign", async ({ contended, drizzle }) => {
-    await drizzle.run(insert)
-    await contended((n) => drizzle.run(`UPDATE log SET n = ${n % 2}`))
-    expect(await drizzle.values("SELECT n FROM log")).toEqual([[1]])
+  test("rejects an upsert whose key changes in a retry", async ({ contended, drain, drizzle }) => {
+    const upsert = (n: number) => drizzle.run(`INSERT INTO log (rowid) VALUES (${n}) ON CONFLICT DO UPDATE SET n = 1`)
+    expect(await contended(upsert).catch(inspect)).toContain("tx, not db")
+    expect(await drain()).toBe(1)
   })
 
-  test("does not reuse the result of a write that a later one has undone", async ({ contended, drizzle }) => {
-    for (const undo of ["UPDATE log SET n = 2", "DELETE FROM log"]) {
-      await contended(async (attempt) => {
-        await drizzle.run("INSERT INTO log (rowid, n) VALUES (1, 1) ON CONFLICT DO UPDATE SET n = 1")
-        if (attempt < 3) await drizzle.run(undo)
+  test("fails a retry that leaves out a write that may have undone another", async ({ contended, drizzle }) => {
+    await drizzle.run("CREATE TABLE undo (n); CREATE TRIGGER t AFTER INSERT ON undo BEGIN DELETE FROM log; END")
+    for (const undo of [
+      "UPDATE log SET n = n - 1",
+      "DELETE FROM log",
+      "INSERT INTO log VALUES (-1)",
+      "INSERT INTO undo VALUES (1)"
+    ]) {
+      const outcome = contended(async (attempt) => {
+        await drizzle.run("INSERT INTO log VALUES (1)")
+        if (attempt === 1) await drizzle.run(undo)
       })
-      expect(await drizzle.values("SELECT n FROM log")).toEqual([[1]])
+      expect(await outcome.catch(inspect)).toContain("tx, not db")
     }
+  })
+
+  test("does not report a released lock as taken", async ({ contended, drizzle }) => {
+    const holders: Array<number> = []
+    const outcome = contended(async (attempt) => {
+      await drizzle.run("UPDATE log SET n = NOT n")
+      holders.push(attempt)
+      await drizzle.run("UPDATE log SET n = NOT n")
+    })
+    expect(await outcome.catch(inspect)).toContain("tx, not db")
+    expect(holders).toEqual([1])
+  })
+
+  test("accepts a write that only one attempt makes", async ({ contended, drain, drizzle }) => {
+    for (const only of [1, 2, 3]) await contended(async (attempt) => attempt === only && await drizzle.run(insert))
+    expect(await drain()).toBe(3)
+  })
+
+  test("works with the ORMs of another copy of the package", async ({ contended, drain, drizzle, kysely, sql }) => {
+    vi.resetModules()
+    const OtherDrizzle = await import("@effect-raft/sql/DrizzlePromise")
+    const OtherKysely = await import("@effect-raft/sql/Kysely")
+    expect(OtherDrizzle.make).not.toBe(Drizzle.make)
+    const db = Effect.runSync(Effect.provideService(OtherDrizzle.make(), SqlClient.SqlClient, sql))
+    await contended(() => db.run(insert), (body) => db.transaction((tx) => body((text) => tx.all(text))))
+    await drizzle.transaction((tx) => OtherDrizzle.runEffect(tx, sql.unsafe(insert)))
+    await kysely.transaction().execute((trx) => OtherKysely.runEffect(trx, sql.unsafe(insert)))
+    expect(await drain()).toBe(3)
+    const { hasLazy } = await import("../../../../src/internal/client/connection/lazyProperty.ts")
+    expect(await drizzle.transaction(async (tx) => hasLazy(await tx.run(insert)))).toBe(true)
   })
 
   test("accepts an idempotent write that causes the retry", async ({ drizzle, transactions: [transaction] }) => {
@@ -118,7 +162,7 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
     const afterReading = (write: () => Promise<unknown>) =>
       transaction(async (run) => [await run("SELECT * FROM log"), await write(), await run("UPDATE counter SET n = 1")])
     await afterReading(() => drizzle.run(ensure(1)))
-    await afterReading(() => drizzle.batch([drizzle.run(ensure(2))]))
+    expect(await afterReading(() => drizzle.batch([drizzle.run(ensure(2))])).catch(inspect)).toContain("tx, not db")
     await afterReading(() => drizzle.run("UPDATE log SET n = 5"))
     let n = 5
     expect(await afterReading(() => drizzle.run(`UPDATE log SET n = ${++n}`)).catch(inspect)).toContain("tx, not db")

@@ -1,6 +1,11 @@
 /** Writes as people and ORMs spell them. */
 import { expect, it } from "@effect/vitest"
-import { changedTableOf, isIdempotent, overwrites } from "../../../../src/internal/statements/parsing/writeShape.ts"
+import {
+  appends,
+  changedTableOf,
+  isIdempotent,
+  overwrites
+} from "../../../../src/internal/statements/parsing/writeShape.ts"
 
 it.each([
   [`update "t" set "a" = ?, "b c" = ? where "t"."id" = ?`, true, true],
@@ -18,4 +23,12 @@ it.each([
   ["WITH u AS (SELECT 1) INSERT INTO t SELECT * FROM u", false, false]
 ])("classifies %s", (sql, ...expected) => {
   expect([changedTableOf(sql), overwrites(sql), isIdempotent(sql)]).toEqual(["t", ...expected])
+})
+
+it.each([
+  ["INSERT INTO t VALUES (' do update ')", true],
+  ["INSERT INTO t VALUES (1) ON CONFLICT DO UPDATE SET n = 1", false],
+  ["INSERT OR REPLACE INTO t VALUES (1)", false]
+])("decides whether %s only adds rows", (sql, expected) => {
+  expect(appends(sql)).toBe(expected)
 })

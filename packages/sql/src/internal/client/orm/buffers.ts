@@ -1,0 +1,15 @@
+/** Blobs as the ORMs' own SQLite drivers return them. */
+import { Buffer } from "node:buffer"
+
+/** Turns a blob into a `Buffer` without copying it, and leaves other values unchanged. */
+export const blobAsBuffer = (value: unknown): unknown =>
+  value instanceof Uint8Array ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : value
+
+/** Copies a row that has a blob, because the client may still hold the original. */
+export const withBuffers = <Row extends object>(row: Row): Row => {
+  let result = row
+  for (const column in row) {
+    if (row[column] instanceof Uint8Array) result = { ...result, [column]: blobAsBuffer(row[column]) }
+  }
+  return result
+}
