@@ -2,7 +2,7 @@
 import type { Transaction } from "../../statements/backend.ts"
 import { describeStatement } from "../../statements/openTransaction.ts"
 import { plainInsertTarget } from "../../statements/parsing/plainInsert.ts"
-import { memoize } from "../../statements/parsing/statementKind.ts"
+import { kindOf, memoize } from "../../statements/parsing/statementKind.ts"
 import type { Request } from "../../statements/protocol/statement.ts"
 
 /** A repeated conflict adds `perConflict` turns. An uncontended or unused turn counts as `idleCost` turns. */
@@ -26,12 +26,15 @@ export class HotStatements {
   /** The number of turns that each statement has left. */
   readonly #turns = new Map<string, number>()
   readonly #scores = new Map<string, number>()
+  /** For each statement, the `base` of the latest transaction that had its first conflict there. */
+  readonly #lostAt = new Map<string, number>()
 
   /** `last` is the latest statement that the transaction has issued. */
-  onConflict({ contention, steps }: Transaction, statement: string, last = steps.at(-1)): void {
-    if (contention === undefined || contention.conflicts === 0) return
+  onConflict({ base, contention, steps }: Transaction, statement: string, last = steps.at(-1)): void {
+    if (contention === undefined) return
     const step = steps.find((each) => describeStatement(each) === statement)
     if (step === undefined || targetOf(step.sql) === "" && (last ?? step).at - step.at > maxBody) return
+    if (contention.conflicts === 0 && !this.#willRepeat(step, base)) return
     if (Math.max(this.#turns.size, this.#scores.size) >= maxStatements) this.clear()
     const key = this.#blame(step)
     this.#turns.set(key, Math.min(maxTurns, (this.#turns.get(key) ?? 0) + perConflict))
@@ -58,6 +61,21 @@ export class HotStatements {
   clear(): void {
     this.#turns.clear()
     this.#scores.clear()
+  }
+
+  /**
+   * Records a first conflict, and returns whether it counts as a repeated one. Transactions that ran a write on the
+   * same state and lost are retried together, so they would conflict with each other next. That does not follow
+   * for a query, because they may only have read a row that rarely changes.
+   */
+  #willRepeat(request: Request, base: number): boolean {
+    // A transaction that ran on top of commits in flight has no base.
+    if (base === 0 || kindOf(request.sql) === "read") return false
+    const key = keyOf(request)
+    if (this.#lostAt.get(key) === base) return true
+    if (this.#lostAt.size >= maxStatements) this.#lostAt.clear()
+    this.#lostAt.set(key, base)
+    return false
   }
 
   /** Scores a repeated conflict, and returns the key that gets its turns. */

@@ -28,3 +28,21 @@ it("one hot row, or occasional conflicts, leave the other rows concurrent", () =
     expect(["a", "new"].map((email) => hot.needsTurn(upsert(email), false))).toEqual([true, false])
   }
 })
+
+const query: Request = { ...upsert("a"), sql: "SELECT visits FROM users WHERE email = ?" }
+
+it.each([
+  { name: "a write on the same state", request: upsert("a"), bases: [5, 5], isHot: true },
+  { name: "a write on different states", request: upsert("a"), bases: [5, 6, 7], isHot: false },
+  { name: "a write on unknown states", request: upsert("a"), bases: [0, 0], isHot: false },
+  { name: "a query on the same state", request: query, bases: [5, 5, 5], isHot: false }
+])("first conflicts of $name make it hot: $isHot", ({ bases, isHot, request }) => {
+  const hot = new HotStatements()
+  for (const [index, base] of bases.entries()) {
+    const transaction = new Transaction(false, { name: `t${index}`, conflicts: 0 })
+    transaction.base = base
+    transaction.steps.push({ ...request, resultDigest: "" })
+    hot.onConflict(transaction, describeStatement(request))
+  }
+  expect(hot.needsTurn(request, false)).toBe(isHot)
+})

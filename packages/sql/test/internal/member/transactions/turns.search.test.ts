@@ -74,6 +74,20 @@ test(
 )
 
 test(
+  "the first burst of contended inserts takes turns after one round of conflicts",
+  Effect.fnUntraced(function*({ all }) {
+    let attempts = 0
+    const place = (on: Sql) => on.withTransaction(Effect.map(order(on), () => attempts++))
+    yield* Effect.forEach(all, place)
+    attempts = 0
+    const burst = all.flatMap((on) => Effect.replicate(place(on), 30))
+    yield* together(burst)
+    // The first loser on each member may retry before the others have lost.
+    expect(attempts).toBeLessThanOrEqual(2 * burst.length + all.length)
+  })
+)
+
+test(
   "only an attempt that is retried sees a transaction that fails to commit",
   Effect.fnUntraced(function*({ remote, sql }) {
     forceTurns()
