@@ -7,6 +7,7 @@
 import { basename, join } from "node:path/posix"
 import { type ESTree, Visitor, type VisitorObject } from "vite"
 import { guideViolations } from "./checks/guideRules.ts"
+import { moduleState } from "./checks/moduleState.ts"
 import { sections } from "./checks/sections.ts"
 import { readSources, report, type Sources, type Violation } from "./checks/sources.ts"
 import { type Module, parseAll } from "./checks/syntax.ts"
@@ -202,6 +203,7 @@ const rules: ReadonlyArray<Rule> = [
   { files: everything, find: retiredWords },
   { files: tests, find: skippedTests },
   { files: packageSources, find: directTimeOrRandom },
+  { files: packageSources, find: moduleState },
   { files: engineFiles, find: impure },
   { files: /^packages\//, find: citations }
 ]

@@ -34,6 +34,13 @@ describe("tidy", () => {
     )
   })
 
+  it("rejects module-level state that has no listed reason", () => {
+    const state = ["let a = 0", "export const b = new WeakMap<object, A>()", "const c = Symbol()", "const d = []"]
+    const others = ["const e = new Set([1])", "const f: ReadonlyArray<A> = []", "let lastId = 0"]
+    const found = violations({ "packages/raft/src/internal/queryKey.ts": [...state, ...others].join("\n") })
+    assert.deepStrictEqual(found.map((message) => /its own (\w+)/.exec(message)?.[1]), ["a", "b", "c", "d"])
+  })
+
   it("rejects the index of the Node platform in modules, JSDoc examples and Markdown", () => {
     const from = `from "@effect/platform-node"`
     const found = violations({

@@ -12,15 +12,17 @@ export const urlOf = (server: Server): string => {
 }
 
 /** Serves the route until the scope closes, and returns its URL. */
-export const serve = Effect.fnUntraced(function*(sql: SqlClient.SqlClient, options?: Sql.RouteOptions) {
-  const server = createServer()
-  const serving = HttpRouter.serve(Sql.route("/sql", options), { disableLogger: true, disableListenLog: true }).pipe(
-    Layer.provide(NodeHttpServer.layer(() => server, { host: "127.0.0.1", port: 0 })),
-    Layer.provide(Layer.succeed(SqlClient.SqlClient, sql))
-  )
-  yield* Layer.build(Layer.fresh(serving))
-  return urlOf(server)
-})
+export const serve = Effect.fnUntraced(
+  function*(sql: SqlClient.SqlClient, options?: Sql.RouteOptions, route: typeof Sql.route = Sql.route) {
+    const server = createServer()
+    const serving = HttpRouter.serve(route("/sql", options), { disableLogger: true, disableListenLog: true }).pipe(
+      Layer.provide(NodeHttpServer.layer(() => server, { host: "127.0.0.1", port: 0 })),
+      Layer.provide(Layer.succeed(SqlClient.SqlClient, sql))
+    )
+    yield* Layer.build(Layer.fresh(serving))
+    return urlOf(server)
+  }
+)
 
 /** Creates a remote client. */
 export const clientOf = (options: Sql.HttpOptions<Duration.Input>) =>

@@ -4,6 +4,7 @@
  * @since 0.7.0
  */
 import { Busy } from "../RaftError.ts"
+import * as PackageCopies from "./PackageCopies.ts"
 
 /**
  * The `ServicePending` error of a local client, if a connected member runs a version without the service. It is
@@ -12,4 +13,8 @@ import { Busy } from "../RaftError.ts"
  * @category errors
  * @since 0.7.0
  */
-export class MissingService extends Busy {}
+export class MissingService extends Busy {
+  static {
+    PackageCopies.shareClass(this, "MissingService")
+  }
+}

@@ -2,6 +2,7 @@
  * The lifecycle shared by both storage backends: `open` succeeds once, all calls fail after a failed write, and closing
  * waits for in-flight calls.
  */
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import type { Retention } from "effect-raft/StateMachine"
 import {
   type Identity,
@@ -64,7 +65,7 @@ class InFlightCalls {
 }
 
 /** The storages open in this process. Global because locks are per process; used only for error messages. */
-const openPaths = new Set<string>()
+const openPaths = PackageCopies.stateOf(globalThis, "openStorages", () => new Set<string>())
 
 /** Sets `isOwn` on a `Locked` error if this process holds the lock. */
 const withHolder = (path: string, error: StorageError): StorageError =>

@@ -4,6 +4,7 @@ import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Schedule from "effect/Schedule"
+import * as PackageCopies from "../../shared/PackageCopies.ts"
 import { millisOf } from "../coordination/lockLease.ts"
 import * as Handler from "../work/handler.ts"
 import * as Isolation from "../work/isolation.ts"
@@ -74,13 +75,11 @@ const runNext = Effect.fnUntraced(function*<E, R>(job: Job<E, R>, since: number,
 })
 
 /** The schedule of each job that runs with a client of the service, by name. */
-const running = new WeakMap<object, Map<string, string>>()
+const runningWith = (client: object) => PackageCopies.stateOf(client, "cronJobs", () => new Map<string, string>())
 
 /** Two jobs with one name would share their occurrences. With one schedule, they may be the same job provided twice. */
 const reserveName = Effect.fnUntraced(function*(name: string, schedule: string) {
-  const jobs = yield* ReplicatedCron
-  const names = running.get(jobs) ?? new Map<string, string>()
-  running.set(jobs, names)
+  const names = runningWith(yield* ReplicatedCron)
   const message = `two cron jobs are named ${name}, so each occurrence would run only one of them. Rename one`
   if (names.has(name)) {
     return yield* names.get(name) === schedule ? Handler.logError(message) : Effect.die(new TypeError(message))

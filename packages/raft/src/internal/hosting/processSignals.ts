@@ -11,6 +11,7 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Fatal } from "../../RaftError.ts"
+import * as PackageCopies from "../../shared/PackageCopies.ts"
 import * as ExitCodes from "../lifecycle/exitCodes.ts"
 
 interface Process {
@@ -73,27 +74,28 @@ const onSighup = (): void => {
   process.kill(process.pid, "SIGHUP")
 }
 
-/** The nodes running in this process, which share the listeners. */
-const nodes = new Set<object>()
+/** Counts the nodes in this process, which share the listeners. A second SIGHUP listener would disable both. */
+const makeHooks = (host: Process) => {
+  let nodes = 0
+  return {
+    acquire: (): void => {
+      if (++nodes > 1) return
+      host.on("SIGHUP", onSighup)
+      setSubscription(host, "subscribe")
+    },
+    release: (): void => {
+      if (--nodes > 0) return
+      host.off("SIGHUP", onSighup)
+      setSubscription(host, "unsubscribe")
+    }
+  }
+}
 
 /** Installs the hooks until the scope closes. */
 export const install: Effect.Effect<void, never, Scope.Scope> = Effect.suspend(() => {
   if (typeof process === "undefined") return Effect.void
-  const host = process
-  const node = {}
-  const register = Effect.sync(() => {
-    nodes.add(node)
-    if (nodes.size > 1) return
-    host.on("SIGHUP", onSighup)
-    setSubscription(host, "subscribe")
-  })
-  const end = Effect.sync(() => {
-    nodes.delete(node)
-    if (nodes.size > 0) return
-    host.off("SIGHUP", onSighup)
-    setSubscription(host, "unsubscribe")
-  })
-  return Effect.acquireRelease(register, () => end)
+  const { acquire, release } = PackageCopies.stateOf(process, "shutdownHooks", () => makeHooks(process))
+  return Effect.acquireRelease(Effect.sync(acquire), () => Effect.sync(release))
 })
 
 /** The delay that lets a worker thread flush its log output before it sends SIGKILL, in milliseconds. */

@@ -8,6 +8,7 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
+import * as PackageCopies from "../../shared/PackageCopies.ts"
 
 /** The 64-bit FNV-1a hash. */
 const hashOf = (text: string): bigint => {
@@ -19,12 +20,12 @@ const hashOf = (text: string): bigint => {
 }
 
 /** The number of IDs generated with each clock. */
-const counts = new WeakMap<Clock.Clock, number>()
+const counts = () => PackageCopies.stateOf(globalThis, "idCounts", () => new WeakMap<Clock.Clock, number>())
 
 /** Creates a generator of distinct 64-bit numbers that does not depend on `Random`. */
 const counter = (label: string, clock: Clock.Clock) => (): bigint => {
-  const count = counts.get(clock) ?? 0
-  counts.set(clock, count + 1)
+  const count = counts().get(clock) ?? 0
+  counts().set(clock, count + 1)
   return hashOf(`${label} ${clock.currentTimeMillisUnsafe()} ${clock.monotonicTimeNanosUnsafe()} ${count}`)
 }
 

@@ -55,6 +55,12 @@ export class Branch<K, V> {
   }
 }
 
+// These guards avoid `instanceof`, because a tree may come from another copy of this package.
+const isLeaf = <K, V>(node: Node<K, V> | undefined): node is Leaf<K, V> => node !== undefined && "values" in node
+
+export const isBranch = <K, V>(node: Node<K, V> | undefined): node is Branch<K, V> =>
+  node !== undefined && "children" in node
+
 const sum = (hashes: ReadonlyArray<number>): number => hashes.reduce((one, other) => (one + other) | 0, 0)
 
 const sizeOf = (nodes: ReadonlyArray<Node<unknown, unknown>>): number => {
@@ -89,7 +95,7 @@ const childFor = <K extends Key>({ keys }: Branch<K, unknown>, key: Key): number
 
 /** Returns the leaf that would contain `key`. */
 const leafFor = <K extends Key, V>(node: Node<K, V>, key: Key): Leaf<K, V> =>
-  node instanceof Leaf ? node : leafFor(node.children[childFor(node, key)] ?? new Leaf<K, V>([], []), key)
+  isLeaf(node) ? node : leafFor(node.children[childFor(node, key)] ?? new Leaf<K, V>([], []), key)
 
 /** Returns the stored key, which may be another object than `key`, and its value. */
 export const find = <K extends Key, V>(root: Node<K, V>, key: Key): [K, V] | undefined => {
@@ -101,7 +107,7 @@ export const find = <K extends Key, V>(root: Node<K, V>, key: Key): [K, V] | und
 
 /** Returns the number of keys in the tree that are less than `key`. */
 export const rankOf = <K extends Key, V>(node: Node<K, V>, key: Key): number => {
-  if (node instanceof Leaf) return countBefore(node.keys, key)
+  if (isLeaf(node)) return countBefore(node.keys, key)
   const index = childFor(node, key)
   let rank = 0
   for (const child of node.children.slice(0, index)) rank += child.size
@@ -130,7 +136,7 @@ const split = <K, V>(node: Node<K, V>, isAtEnd: boolean): ReadonlyArray<Node<K, 
   if (length <= maxWidth) return [node]
   const half = isAtEnd ? maxWidth : length >>> 1
   const [before, after] = [node.keys.slice(0, half), node.keys.slice(half)]
-  return node instanceof Leaf
+  return isLeaf(node)
     ? [new Leaf(before, node.values.slice(0, half)), new Leaf(after, node.values.slice(half))]
     : [new Branch(before, node.children.slice(0, half)), new Branch(after, node.children.slice(half))]
 }
@@ -145,7 +151,7 @@ export const set = <K extends Key, V>(root: Node<K, V>, key: K, value: V): Node<
 /** Returns the updated node, or two nodes if it was split. */
 const put = <K extends Key, V>(node: Node<K, V>, key: K, value: V): ReadonlyArray<Node<K, V>> => {
   const { keys } = node
-  if (node instanceof Leaf) {
+  if (isLeaf(node)) {
     const index = countBefore(keys, key)
     const count = isAt(keys, index, key) ? 1 : 0
     if (count === 1 && Object.is(node.values[index], value)) return [node]
@@ -162,13 +168,13 @@ const put = <K extends Key, V>(node: Node<K, V>, key: K, value: V): ReadonlyArra
 /** Returns the tree without the key, or the same tree if the key is absent. */
 export const remove = <K extends Key, V>(root: Node<K, V>, key: K): Node<K, V> => {
   let node = take(root, key)
-  while (node instanceof Branch && node.children.length < 2) node = node.children[0] ?? new Leaf<K, V>([], [])
+  while (isBranch(node) && node.children.length < 2) node = node.children[0] ?? new Leaf<K, V>([], [])
   return node
 }
 
 /** Returns the node without the key. The result may have fewer than `minWidth` entries or children. */
 const take = <K extends Key, V>(node: Node<K, V>, key: K): Node<K, V> => {
-  if (node instanceof Leaf) {
+  if (isLeaf(node)) {
     const index = countBefore(node.keys, key)
     if (!isAt(node.keys, index, key)) return node
     return new Leaf(node.keys.toSpliced(index, 1), node.values.toSpliced(index, 1))
@@ -188,9 +194,9 @@ const take = <K extends Key, V>(node: Node<K, V>, key: K): Node<K, V> => {
 const join = <K, V>(nodes: ReadonlyArray<Node<K, V>>): ReadonlyArray<Node<K, V>> => {
   const keys = nodes.flatMap((node) => node.keys)
   if (keys.length === 0) return []
-  const joined = nodes[0] instanceof Leaf
-    ? new Leaf(keys, nodes.flatMap((node) => node instanceof Leaf ? node.values : []))
-    : new Branch(keys, nodes.flatMap((node) => node instanceof Branch ? node.children : []))
+  const joined = isLeaf(nodes[0])
+    ? new Leaf(keys, nodes.flatMap((node) => isLeaf(node) ? node.values : []))
+    : new Branch(keys, nodes.flatMap((node) => isBranch(node) ? node.children : []))
   return split(joined, false)
 }
 
@@ -200,7 +206,7 @@ export function* leaves<K extends Key, V>(
   start: Key | undefined,
   isBackwards: boolean
 ): Generator<Leaf<K, V>, void> {
-  if (node instanceof Leaf) return yield node
+  if (isLeaf(node)) return yield node
   const { length } = node.children
   const step = isBackwards ? -1 : 1
   const first = start === undefined ? (isBackwards ? length - 1 : 0) : childFor(node, start)

@@ -2,7 +2,7 @@
  * Finds the new and changed entries between two versions of a sorted map. It skips subtrees that both versions share,
  * so the cost depends on the size of the change.
  */
-import { Branch, type Leaf, type Node } from "./btree.ts"
+import { type Branch, isBranch, type Leaf, type Node } from "./btree.ts"
 import { compare, type Key } from "./keyOrder.ts"
 
 type Entry = readonly [key: Key, value: unknown]
@@ -23,14 +23,14 @@ export const newEntries = (before: AnyNode, after: AnyNode): ReadonlyArray<Chang
 /** Adjacent nodes of the same height. */
 type Nodes = ReadonlyArray<AnyNode>
 
-const heightOf = (node: AnyNode | undefined): number => node instanceof Branch ? 1 + heightOf(node.children[0]) : 0
+const heightOf = (node: AnyNode | undefined): number => isBranch(node) ? 1 + heightOf(node.children[0]) : 0
 
 const downTo = (height: number, node: AnyNode): Nodes =>
-  node instanceof Branch && heightOf(node) > height ? node.children.flatMap((child) => downTo(height, child)) : [node]
+  isBranch(node) && heightOf(node) > height ? node.children.flatMap((child) => downTo(height, child)) : [node]
 
 /** Collects the changes between two lists of adjacent nodes that cover the same key range. */
 const compareNodes = (old: Nodes, found: Nodes, changes: Array<Change>): void => {
-  if (found[0] instanceof Branch) compareChildren(childrenOf(old), childrenOf(found), changes)
+  if (isBranch(found[0])) compareChildren(childrenOf(old), childrenOf(found), changes)
   else compareEntries(entriesOf(old), entriesOf(found), changes)
 }
 
@@ -39,21 +39,21 @@ type Entries = Pick<Leaf<Key, unknown>, "keys" | "values">
 
 const childrenOf = (nodes: Nodes): Children => {
   const [first, second] = nodes
-  if (first instanceof Branch && second === undefined) return first
+  if (isBranch(first) && second === undefined) return first
   return {
     keys: nodes.flatMap(({ keys }) => keys),
-    children: nodes.flatMap((node) => node instanceof Branch ? node.children : [])
+    children: nodes.flatMap((node) => isBranch(node) ? node.children : [])
   }
 }
 
 const entriesOf = (nodes: Nodes): Entries => {
   const [first, second] = nodes
-  if (first !== undefined && second === undefined && !(first instanceof Branch)) return first
+  if (first !== undefined && second === undefined && !isBranch(first)) return first
   // `flatMap` would be several times slower, which matters once a table has been rebuilt.
   const all = { keys: new Array<Key>(), values: new Array<unknown>() }
   for (const node of nodes) {
     all.keys.push(...node.keys)
-    if (!(node instanceof Branch)) all.values.push(...node.values)
+    if (!isBranch(node)) all.values.push(...node.values)
   }
   return all
 }

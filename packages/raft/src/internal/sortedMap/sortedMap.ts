@@ -8,6 +8,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaParser from "effect/SchemaParser"
 import * as SchemaTransformation from "effect/SchemaTransformation"
+import * as PackageCopies from "../../shared/PackageCopies.ts"
 import * as Btree from "./btree.ts"
 import { compare, endOf, type Key, max, min } from "./keyOrder.ts"
 
@@ -26,6 +27,10 @@ export interface Range {
 export class SortedMap<K extends Key, out V> extends Pipeable.Class
   implements Iterable<[K, V]>, Equal.Equal, Inspectable
 {
+  static {
+    PackageCopies.shareClass(this, "SortedMap")
+  }
+
   /** @internal */
   readonly root: Btree.Node<K, V>
 

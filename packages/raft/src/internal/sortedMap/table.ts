@@ -5,6 +5,7 @@
  * rebuilds them agrees with one that has updated them.
  */
 import type * as SchemaAST from "effect/SchemaAST"
+import * as PackageCopies from "../../shared/PackageCopies.ts"
 import * as Btree from "./btree.ts"
 import * as BulkLoad from "./bulkLoad.ts"
 import { type Key, membershipOf } from "./keyOrder.ts"
@@ -18,6 +19,10 @@ type Indexed<K> = ReadonlyArray<{ readonly index: Index; readonly tree: Tree<K> 
 
 /** An immutable `SortedMap` with indexes. `I` has the key type of each index, and `U` names the unique ones. */
 export class Table<K extends Key, out V, out I, out U = never> extends SortedMap<K, V> {
+  static {
+    PackageCopies.shareClass(this, "Table")
+  }
+
   declare readonly "~indexes": readonly [I, U]
   /** @internal */
   readonly indexes: ReadonlyArray<Index>
@@ -37,7 +42,9 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
    * @internal
    */
   static of<K extends Key, V, I, U>(map: SortedMap<K, V>, indexes: ReadonlyArray<Index>): Table<K, V, I, U> {
-    return new Table(map.root, indexes, map instanceof Table && map.indexes === indexes ? map.#indexed : undefined)
+    // The private field of a table from another copy of this package is inaccessible.
+    const isReusable = map instanceof Table && #indexed in map && map.indexes === indexes
+    return new Table(map.root, indexes, isReusable ? map.#indexed : undefined)
   }
 
   /** @internal */

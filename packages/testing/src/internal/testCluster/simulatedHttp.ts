@@ -3,6 +3,7 @@
  *
  * `Replicated.clientHttp` calls the global `fetch`, which this module replaces while a simulation runs.
  */
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as FiberSet from "effect/FiberSet"
@@ -144,11 +145,13 @@ export class Web {
 }
 
 /** The most recently queued simulation. Simulations run one at a time, because each replaces the global `fetch`. */
-let last: Promise<unknown> = Promise.resolve()
+const queue = PackageCopies.stateOf<{ last: Promise<unknown> }>(globalThis, "fetchSimulations", () => ({
+  last: Promise.resolve()
+}))
 
 /** Runs a simulation after the previous ones, then restores the platform's `fetch`. */
 export const withFetch = <A>(simulate: () => Promise<A>): Promise<A> => {
-  const current = last.then(async () => {
+  const current = queue.last.then(async () => {
     const { fetch } = globalThis
     try {
       return await simulate()
@@ -156,6 +159,6 @@ export const withFetch = <A>(simulate: () => Promise<A>): Promise<A> => {
       globalThis.fetch = fetch
     }
   })
-  last = current.catch(() => {})
+  queue.last = current.catch(() => {})
   return current
 }

@@ -3,6 +3,7 @@
  *
  * @since 0.1.0
  */
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import { AddressInUse, AddressInvalid, TransportError } from "effect-raft/Transport"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -213,7 +214,7 @@ const start = (
   })
 
 /** The servers of all nodes in this process. Used only for error messages. */
-const listening = new Set<Net.Server>()
+const listening = PackageCopies.stateOf(globalThis, "listeningServers", () => new Set<Net.Server>())
 
 const isWildcardHost = (host: string | undefined): boolean => host === "0.0.0.0" || host === "::"
 

@@ -4,7 +4,7 @@ import { Busy, type Fatal } from "../../../RaftError.ts"
 import type { RequestError } from "./requestErrors.ts"
 
 /** A query that takes the normal read path, but completes without calling the state machine. */
-const probe = Symbol("nothing")
+const probe = Symbol.for("effect-raft/readinessProbe")
 
 export const isProbe = (query: unknown): boolean => query === probe
 

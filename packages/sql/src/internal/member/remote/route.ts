@@ -1,4 +1,5 @@
 /** The HTTP route that serves the database to remote clients. */
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import * as ByteSize from "effect/ByteSize"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -43,9 +44,6 @@ const limitOf = ({ allows, maxStatementTimeout }: Options): Limit => {
   return allows === undefined ? Infinity : "statementTimeout"
 }
 
-/** The member behind each `SqlClient` of `Sql.layer`. */
-export const members = new WeakMap<object, Member>()
-
 const reject = (status: number, text: string) => Effect.succeed(HttpServerResponse.text(text, { status }))
 
 const decoded = (bytes: ArrayBuffer) => {
@@ -89,15 +87,27 @@ const handleRequest = Effect.fnUntraced(
   }
 )
 
+const makeHandler = (member: Member, options: Options) =>
+  Effect.map(
+    Server.make(member),
+    (server) =>
+      Effect.provideService(handleRequest(member, server, Uploads.make(), options), TimeoutLimit, limitOf(options))
+  )
+
+/** A member recognizes only the transactions of its own copy of this package, so that copy creates the handler. */
+const served = PackageCopies.attachment<{ readonly member: Member; readonly makeHandler: typeof makeHandler }>(
+  "SqlRoute"
+)
+
+/** The member behind each `SqlClient` of `Sql.layer`. */
+export const members = {
+  get: (client: object): Member | undefined => served.find(client)?.member,
+  set: (client: object, member: Member): void => void served.attach(client, { member, makeHandler })
+}
+
 export const layer = (path: HttpRouter.PathInput, options: Options) =>
   Layer.unwrap(Effect.gen(function*() {
-    const member = members.get(yield* SqlClient.SqlClient)
-    if (member === undefined) return yield* Effect.die(new Error("Sql.route needs the SqlClient of Sql.layer"))
-    const server = yield* Server.make(member)
-    const handler = Effect.provideService(
-      handleRequest(member, server, Uploads.make(), options),
-      TimeoutLimit,
-      limitOf(options)
-    )
-    return HttpRouter.add("POST", path, handler)
+    const found = served.find(yield* SqlClient.SqlClient)
+    if (found === undefined) return yield* Effect.die(new Error("Sql.route needs the SqlClient of Sql.layer"))
+    return HttpRouter.add("POST", path, yield* found.makeHandler(found.member, options))
   }))

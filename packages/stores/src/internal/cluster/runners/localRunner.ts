@@ -1,5 +1,6 @@
 /** State of the local runner, shared by the message and runner stores. */
 import { Raft } from "effect-raft/Raft"
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import * as Clock from "effect/Clock"
 import type { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
@@ -68,14 +69,11 @@ const generateProcessId = Effect.gen(function*() {
   return parts.map((part) => part.toString(36)).join("-")
 })
 
-/** The process ID of the first stores layer built on each node. It changes when the node restarts. */
-const starts = new WeakMap<Raft["Service"], string>()
-
 const findMemberStart = Effect.fnUntraced(function*(processId: string): Effect.fn.Return<MemberStart | undefined> {
   const raft = Option.getOrUndefined(yield* Effect.serviceOption(Raft))
   if (raft === undefined) return undefined
-  const start = starts.get(raft) ?? processId
-  starts.set(raft, start)
+  // The process ID of the first stores layer built on the node. It changes when the node restarts.
+  const start = PackageCopies.stateOf(raft, "memberStart", () => processId)
   return { member: (yield* raft.status).id, start }
 })
 
