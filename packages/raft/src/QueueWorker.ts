@@ -8,9 +8,10 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Scope } from "effect/Scope"
 import * as Handler from "./internal/work/handler.ts"
-import { type JobInfo, type Take, takeOne, unsupervised } from "./internal/work/queueSupervisor.ts"
+import { isLeaseLost, type JobInfo, type Take, takeInside, unsupervised } from "./internal/work/queueSupervisor.ts"
 import type { Supervision } from "./internal/work/queueTake.ts"
 import { isInterrupted } from "./internal/work/shutdown.ts"
+import * as WorkerPair from "./internal/work/workerPair.ts"
 
 export type { RunContext, WorkOptions } from "./internal/work/handler.ts"
 export type { JobInfo } from "./internal/work/queueSupervisor.ts"
@@ -71,24 +72,24 @@ export const make = <A, R = never, QueueError = never, QueueServices = never, Sc
       throw new RangeError(`concurrency is ${concurrency}, and must be a whole number from 1 to ${maxConcurrency}`)
     }
     const take = unsupervised((yield* options.queue).take)
-    const next = Effect.suspend(() => {
+    const worker = WorkerPair.run(shutdownTimeout, (gate, onSuccess) => {
       let hasRun = false
       const run = (value: A, info: JobInfo, job: Supervision["job"]) => {
         hasRun = true
         const handler = Effect.scoped(Handler.call((context) => execute(value, { ...info, ...context })))
         return Effect.onError(
-          Handler.within(handler, timeout),
+          Effect.map(Handler.within(handler, timeout), onSuccess),
           (cause) =>
             Effect.flatMap(isInterrupted, (isOutside) => isOutside ? Effect.void : warnOfFailure(info, job, cause))
         )
       }
       return Effect.catchCause(
-        takeOne(take, shutdownTimeout, run),
+        Effect.catchIf(takeInside(gate, take, run), isLeaseLost, () => Effect.void),
         (cause) =>
           hasRun
             ? Effect.void
             : Effect.andThen(Handler.warn("a worker could not take a job", cause), Effect.sleep(retryDelay))
       )
     })
-    yield* Effect.forkScoped(Effect.replicateEffect(Effect.forever(next), concurrency, { concurrency, discard: true }))
+    yield* Effect.forkScoped(Effect.replicateEffect(worker, concurrency, { concurrency, discard: true }))
   }))

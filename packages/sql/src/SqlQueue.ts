@@ -49,8 +49,8 @@ export const layerStore = (
  *
  * The first process to build the layer creates the table. Later ones need no permission to change the schema.
  *
- * A job costs one claim and one acknowledgment, whatever the backlog. The waiting workers of a process share one claim.
- * Each process with a waiting worker may try to claim a new job.
+ * The offers, claims and completions of a process share their writes, whatever the backlog. A process runs the jobs
+ * that it offers while it has a waiting worker, and the other processes take the rest.
  *
  * @category layers
  * @since 0.6.0

@@ -7,9 +7,11 @@
  * time, of any kind. Other work continues beside it, and becomes a suspect itself if the process dies.
  */
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Monotonic from "../../shared/Monotonic.ts"
+import * as PackageCopies from "../../shared/PackageCopies.ts"
 
 /** After this many milliseconds the next suspect may start, so that one long run cannot block the others. */
 const maxTurnMillis = 300_000
@@ -68,11 +70,11 @@ export class Isolation {
   }
 }
 
-/** The clock identifies the process: a real one has a single clock, and each simulated one has its own. */
-const byProcess = new WeakMap<Clock.Clock, Isolation>()
-
+/** A simulated process is identified by its clock. The real one has a default clock in each copy of Effect. */
 export const current: Effect.Effect<Isolation> = Effect.map(Clock.Clock, (clock) => {
-  const isolation = byProcess.get(clock) ?? new Isolation(clock)
-  byProcess.set(clock, isolation)
+  const byProcess = PackageCopies.stateOf(globalThis, "isolations", () => new WeakMap<object, Isolation>())
+  const key = clock === Context.get(Context.empty(), Clock.Clock) ? globalThis : clock
+  const isolation = byProcess.get(key) ?? new Isolation(clock)
+  byProcess.set(key, isolation)
   return isolation
 })

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Attachment from "../primitives/attachment.ts"
 import { limitsOf, traced, type WorkOptions } from "./handler.ts"
 import { Supervision } from "./queueTake.ts"
-import { graceful } from "./shutdown.ts"
+import { type Gate, graceful } from "./shutdown.ts"
 
 /**
  * What a queue's handler receives beside the job.
@@ -28,37 +28,47 @@ class LeaseLost {
   readonly _tag = "effect-raft/LeaseLost"
 }
 
+type Handler<A, XA, XE, XR> = (value: A, info: JobInfo, job: Supervision["job"]) => Effect.Effect<XA, XE, XR>
+
+/** Takes one job, and runs it inside the gate. The caller leaves the gate. */
+export const takeInside = <A, E, R, XA, XE, XR>(
+  gate: Gate,
+  take: Take<A, E, R>,
+  handler: Handler<A, XA, XE, XR>
+): Effect.Effect<XA, XE | E | LeaseLost, R | XR> =>
+  Effect.suspend(() => {
+    const supervision: Supervision = { hasSucceeded: false, isShutdown: gate.isShutdown }
+    const run = (value: A, info: JobInfo): Effect.Effect<XA, XE | LeaseLost, XR> => {
+      const { job } = supervision
+      const own = Effect.onExit(
+        // A `take` inside the handler belongs to another job.
+        Effect.provideService(Effect.suspend(() => handler(value, info, job)), Supervision, undefined),
+        ({ _tag }) => Effect.sync(() => supervision.hasSucceeded = _tag === "Success")
+      )
+      if (job === undefined) return own
+      const lost = Effect.andThen(job.lost.await, Effect.fail(new LeaseLost()))
+      // The lease may have been lost while the job waited at the gate.
+      return job.lost.isOpen() ? lost : Effect.raceFirst(traced(job.work, info.id, own), lost)
+    }
+    const taken = take((value, info) => Effect.flatMap(gate.enter, () => run(value, info)))
+    return Effect.provideService(taken, Supervision, supervision)
+  })
+
+export const isLeaseLost = (error: unknown): error is LeaseLost => error instanceof LeaseLost
+
 /** Takes and runs one job. After a lost lease it takes the next one, so that no loop has to expect an error. */
 export const takeOne = <A, E, R, XA, XE, XR>(
   take: Take<A, E, R>,
   shutdownTimeout: number,
-  handler: (value: A, info: JobInfo, job: Supervision["job"]) => Effect.Effect<XA, XE, XR>
+  handler: Handler<A, XA, XE, XR>
 ): Effect.Effect<XA, XE | E, R | XR> =>
-  graceful(
-    shutdownTimeout,
-    Effect.fnUntraced(function*(gate) {
-      while (true) {
-        const supervision: Supervision = { hasSucceeded: false, isShutdown: gate.isShutdown }
-        const run = (value: A, info: JobInfo) => {
-          const { job } = supervision
-          const own = Effect.onExit(
-            // A `take` inside the handler belongs to another job.
-            Effect.provideService(Effect.suspend(() => handler(value, info, job)), Supervision, undefined),
-            ({ _tag }) => Effect.sync(() => supervision.hasSucceeded = _tag === "Success")
-          )
-          const lost = job && Effect.andThen(job.lost.await, Effect.fail(new LeaseLost()))
-          return Effect.andThen(gate.enter, job && lost ? Effect.raceFirst(traced(job.work, info.id, own), lost) : own)
-        }
-        const result = yield* Effect.catchIf(
-          Effect.provideService(take(run), Supervision, supervision),
-          (error): error is LeaseLost => error instanceof LeaseLost,
-          Effect.succeed
-        )
-        if (!(result instanceof LeaseLost)) return result
-        yield* gate.leave
-      }
-    })
-  )
+  graceful(shutdownTimeout, (gate) => {
+    const next: Effect.Effect<XA, XE | E, R | XR> = Effect.catch(
+      takeInside(gate, take, handler),
+      (error) => isLeaseLost(error) ? Effect.andThen(gate.leave, next) : Effect.fail(error)
+    )
+    return next
+  })
 
 /** Maps a supervised `take` to the original, so that a worker with its own options does not supervise it twice. */
 const originals = Attachment.shared<unknown>("UnsupervisedTake")

@@ -10,7 +10,6 @@ import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
@@ -18,6 +17,7 @@ import * as Scope from "effect/Scope"
 import * as Json from "../../shared/Json.ts"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import { outcomeOf, reportFailure, warn } from "./handler.ts"
+import { type Lease, LeaseKeeper } from "./leaseKeeper.ts"
 import { type Outcome, recordRun, type Work } from "./workMetrics.ts"
 
 /** The options that Effect's `PersistedQueue` passes to its store. */
@@ -35,16 +35,11 @@ export type Settlement =
   | { readonly _tag: "Failed"; readonly failure: string }
 
 /** A job that a worker holds. The claim has counted its attempt. */
-export interface Claim {
+export interface Claim extends Lease {
   readonly id: string
   readonly attempts: number
   /** The payload's JSON. */
   readonly text: string
-  /** How long a renewal lasts, and the delay between renewals, in milliseconds. */
-  readonly lease: () => number
-  readonly renewInterval: number
-  /** Retries until the cluster responds. Returns whether the worker still holds the job. */
-  readonly renew: Effect.Effect<boolean>
   readonly settle: (settlement: Settlement) => Effect.Effect<void>
 }
 
@@ -70,20 +65,6 @@ export const Supervision = Context.Reference<Supervision | undefined>("effect-ra
   defaultValue: () => undefined
 })
 
-/** After a pause of the process the lease may still be valid, so a renewal always gets this many milliseconds. */
-const minRenewalMillis = 5000
-
-/** Renews the lease. Runs `onLost` once another worker has the job, or may have it because no renewal has succeeded. */
-const keepLease = Effect.fnUntraced(function*(claim: Claim, onLost: Effect.Effect<void>) {
-  while (true) {
-    const renewedAt = yield* Monotonic.now
-    const renewal = yield* Effect.delay(Effect.forkChild(claim.renew), claim.renewInterval)
-    const timeLeft = Math.max(minRenewalMillis, renewedAt + claim.lease() - (yield* Monotonic.now))
-    yield* Effect.timeoutOrElse(Fiber.await(renewal), { duration: timeLeft, orElse: () => onLost })
-    if (!(yield* Fiber.join(renewal))) return yield* onLost
-  }
-})
-
 /** How many interrupted jobs a store remembers. */
 const maxRemembered = 10_000
 
@@ -94,7 +75,19 @@ const shutdownSpan = 3000
 
 const interruptedAgain = "its worker was interrupted again without a shutdown, for example by a timeout around `take`"
 
+interface Held {
+  readonly claim: Claim
+  readonly options: TakeOptions
+  readonly work: Work
+  readonly lost: Latch.Latch
+  readonly start: number
+  readonly supervision: Supervision | undefined
+}
+
 class Taker<E> {
+  private readonly leases = new LeaseKeeper()
+  /** One object for each queue, so that `recordRun` finds its metrics again. */
+  private readonly queues = new WeakMap<TakeOptions, Work>()
   private readonly options: Options<E>
   /**
    * When each job was first interrupted from outside. That may be a shutdown, so it is free. If the store is still in
@@ -107,26 +100,29 @@ class Taker<E> {
     this.options = options
   }
 
-  readonly take = (options: TakeOptions) =>
-    Effect.uninterruptibleMask(Effect.fnUntraced({ self: this }, function*(restore) {
-      while (true) {
-        const scope = yield* Scope.fork(yield* Effect.scope)
-        const claim = yield* Scope.provide(this.options.claim(options, restore), scope)
-        const element = Result.try((): unknown => Json.parse(claim.text))
-        if (Result.isSuccess(element)) {
-          yield* Scope.provide(this.hold(claim, options), scope)
-          return { id: claim.id, attempts: claim.attempts, element: element.success }
-        }
-        // No version can read a payload that is not JSON.
-        yield* settle(claim, options, { _tag: "Failed", failure: String(element.failure) })
-        yield* Scope.close(scope, Exit.void)
+  readonly take = (options: TakeOptions) => Effect.uninterruptibleMask((restore) => this.next(options, restore))
+
+  // Optimization: a generator function that is created per call costs a new prototype each time.
+  private readonly next = Effect.fnUntraced({ self: this }, function*(options: TakeOptions, restore: Restore) {
+    while (true) {
+      const scope = yield* Scope.fork(yield* Effect.scope)
+      const claim = yield* Scope.provide(this.options.claim(options, restore), scope)
+      const element = Result.try((): unknown => Json.parse(claim.text))
+      if (Result.isSuccess(element)) {
+        yield* Scope.provide(this.hold(claim, options), scope)
+        return { id: claim.id, attempts: claim.attempts, element: element.success }
       }
-    }))
+      // No version can read a payload that is not JSON.
+      yield* settle(claim, options, { _tag: "Failed", failure: String(element.failure) })
+      yield* Scope.close(scope, Exit.void)
+    }
+  })
 
   /** Renews the lease until the job is settled, which happens when the scope closes. */
   private readonly hold = Effect.fnUntraced({ self: this }, function*(claim: Claim, options: TakeOptions) {
-    const [work, lost] = [{ kind: "queue", name: options.name } as const, Latch.makeUnsafe()]
-    const [supervision, start] = [yield* Supervision, yield* Monotonic.now]
+    const work = this.queues.get(options) ?? { kind: "queue", name: options.name }
+    this.queues.set(options, work)
+    const [lost, supervision, start] = [Latch.makeUnsafe(), yield* Supervision, yield* Monotonic.now]
     if (supervision !== undefined) supervision.job = { work, lost, isLast: claim.attempts >= options.maxAttempts }
     let isRunning = true
     const onLost = Effect.suspend(() =>
@@ -135,24 +131,29 @@ class Taker<E> {
         Effect.asVoid(lost.open)
       )
     )
-    yield* Effect.forkScoped(Effect.interruptible(keepLease(claim, onLost)))
-    yield* Effect.addFinalizer(Effect.fnUntraced({ self: this }, function*(exit) {
+    const { stop } = yield* this.leases.keep(claim, start, onLost)
+    yield* Effect.addFinalizer((exit) => {
       isRunning = false
-      const outcome = supervision?.hasSucceeded === true ? "success" : yield* outcomeOf(exit)
-      // The expired lease counts the attempt.
-      const isAbandoned = outcome !== "success" && supervision !== undefined && lost.isOpen()
-      const now = yield* Monotonic.now
-      yield* recordRun(work, isAbandoned ? "interrupted" : outcome, now - start)
-      if (isAbandoned) return
-      const key = JSON.stringify([options.name, claim.id])
-      if (outcome === "success") this.interrupted.delete(key)
-      const isFree = outcome === "interrupted" && (supervision?.isShutdown() === true || this.mayBeShutdown(key, now))
-      yield* settle(
-        claim,
-        options,
-        isFree ? { _tag: "Released" } : yield* this.settlementOf(claim, options, outcome, exit)
-      )
-    }))
+      return Effect.ensuring(this.finish({ claim, lost, options, start, supervision, work }, exit), stop)
+    })
+  })
+
+  private readonly finish = Effect.fnUntraced({ self: this }, function*(held: Held, exit: Exit.Exit<unknown, unknown>) {
+    const { claim, lost, options, start, supervision, work } = held
+    const outcome = supervision?.hasSucceeded === true ? "success" : yield* outcomeOf(exit)
+    // The expired lease counts the attempt.
+    const isAbandoned = outcome !== "success" && supervision !== undefined && lost.isOpen()
+    const now = yield* Monotonic.now
+    yield* recordRun(work, isAbandoned ? "interrupted" : outcome, now - start)
+    if (isAbandoned) return
+    const key = JSON.stringify([options.name, claim.id])
+    if (outcome === "success") this.interrupted.delete(key)
+    const isFree = outcome === "interrupted" && (supervision?.isShutdown() === true || this.mayBeShutdown(key, now))
+    yield* settle(
+      claim,
+      options,
+      isFree ? { _tag: "Released" } : yield* this.settlementOf(claim, options, outcome, exit)
+    )
   })
 
   private mayBeShutdown(key: string, now: number): boolean {

@@ -14,6 +14,7 @@ import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Scope from "effect/Scope"
 import * as Monotonic from "../../shared/Monotonic.ts"
+import * as PackageCopies from "../../shared/PackageCopies.ts"
 import * as WorkerGroup from "../../shared/WorkerGroup.ts"
 
 /** Marks the part of a worker's loop that a shutdown waits for. */
@@ -28,17 +29,24 @@ export interface Gate {
 }
 
 /**
- * When each closing scope has interrupted its first worker. A scope interrupts its fibers in turn, so they share this
+ * When a closing scope has interrupted its first worker. A scope interrupts its fibers in turn, so they share this
  * time: eight workers then need one `shutdownTimeout` instead of eight, and none starts new work meanwhile.
  */
-const closingSince = new WeakMap<Scope.Scope, number>()
+const closingOf = (scope: Scope.Scope) => PackageCopies.stateOf<{ since?: number }>(scope, "closing", () => ({}))
 
 /** A worker that has outlived its scope by this many milliseconds was detached from it, and continues. */
 const maxClosingMillis = 60_000
 
+/**
+ * Whether the clock is a `TestClock`, on which a sleep may never end.
+ *
+ * @since 0.8.0
+ */
+export const isTestClock = (clock: Clock.Clock): boolean => Predicate.hasProperty(clock, "withLive")
+
 /** Completes if a `TestClock` stands still for a second of real time, because a grace period would then never end. */
 const whenClockStops = Effect.fnUntraced(function*(clock: Clock.Clock) {
-  if (!Predicate.hasProperty(clock, "withLive")) return yield* Effect.never
+  if (!isTestClock(clock)) return yield* Effect.never
   const realSecond = Effect.provideService(Effect.sleep(1000), Clock.Clock, Clock.Clock.defaultValue())
   for (let before = -1; Monotonic.nowOf(clock) !== before; yield* realSecond) before = Monotonic.nowOf(clock)
 })
@@ -71,7 +79,7 @@ export const graceful = <A, E, R>(
       if (isStopping) return Effect.never
       if (group?.mayStart.isOpen() === false) return Effect.andThen(group.mayStart.await, enter)
       awaitedSince = undefined
-      const wait = ((scope && closingSince.get(scope)) ?? -Infinity) + maxClosingMillis - Monotonic.nowOf(clock)
+      const wait = ((scope && closingOf(scope).since) ?? -Infinity) + maxClosingMillis - Monotonic.nowOf(clock)
       return wait > 0 ? Effect.delay(enter, wait) : Effect.asVoid(isOutside.close)
     })
     const drain = (interruptors: ReadonlySet<number>) => {
@@ -79,8 +87,8 @@ export const graceful = <A, E, R>(
       isShutdown = scope?.state._tag === "Closed" || interruptors.has(self)
       if (scope !== undefined && !isShutdown) return Effect.void
       const now = Monotonic.nowOf(clock)
-      const since = (scope && closingSince.get(scope)) ?? now
-      if (scope?.state._tag === "Closed") closingSince.set(scope, since)
+      const since = (scope && closingOf(scope).since) ?? now
+      if (scope?.state._tag === "Closed") closingOf(scope).since = since
       return isOutside.isOpen() ? Effect.void : finish(awaitedSince ?? since)
     }
     const gate: Gate = {

@@ -1,6 +1,7 @@
 /** The metrics of the runs of queue jobs, cron jobs and outbox items in this process. */
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
+import * as PackageCopies from "../../shared/PackageCopies.ts"
 
 /** Identifies a queue, a cron job or an outbox. */
 export interface Work {
@@ -27,11 +28,19 @@ export const durationOf = (attributes: Work) =>
     attributes: { ...attributes, time_unit: "seconds" }
   })
 
+/** Optimization: the metrics stay on `work`, because a new metric object has to compute the key of its series again. */
+const metricsOf = (work: Work) =>
+  PackageCopies.stateOf(work, "workMetrics", () => ({
+    runs: outcomes.map((outcome) => [outcome, runsOf({ kind: work.kind, name: work.name, outcome })] as const),
+    duration: durationOf({ kind: work.kind, name: work.name })
+  }))
+
 /**
  * Records a run. Each outcome's series starts at 0, because Prometheus sees no increase in a series that appears at 1.
  */
-export const recordRun = ({ kind, name }: Work, outcome: Outcome, millis: number): Effect.Effect<void> =>
-  Effect.andThen(
-    Effect.forEach(outcomes, (each) => Metric.update(runsOf({ kind, name, outcome: each }), Number(each === outcome))),
-    Metric.update(durationOf({ kind, name }), millis / 1000)
-  )
+export const recordRun = (work: Work, outcome: Outcome, millis: number): Effect.Effect<void> =>
+  Effect.map(Effect.context<never>(), (context) => {
+    const { duration, runs } = metricsOf(work)
+    for (const [each, counter] of runs) counter.updateUnsafe(Number(each === outcome), context)
+    duration.updateUnsafe(millis / 1000, context)
+  })

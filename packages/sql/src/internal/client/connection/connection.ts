@@ -179,7 +179,14 @@ const rowsOf = (view: View, request: Request, transform: Transform) =>
       return [transform === undefined ? rows : transform(rows), isLast ? Option.none() : Option.some(number + 1)]
     }))
 
-export const make = (backend: Backend, makeRequests: MakeRequests, target: Target): Connection => {
+interface RaftConnection extends Connection {
+  readonly raftTransaction?: ClientTransaction | undefined
+}
+
+/** The read-write transaction of a connection. The connections of other drivers have none. */
+export const transactionOf = (connection: RaftConnection): ClientTransaction | undefined => connection.raftTransaction
+
+export const make = (backend: Backend, makeRequests: MakeRequests, target: Target): RaftConnection => {
   const enclosing = target instanceof ClientTransaction ? target.enclosing : undefined
   const send = (sql: string, params: ReadonlyArray<unknown>, form: Form) =>
     Effect.flatMap(makeRequests(sql, params, form, enclosing), (requests) => runString(backend, target, requests))
@@ -187,6 +194,7 @@ export const make = (backend: Backend, makeRequests: MakeRequests, target: Targe
     Effect.map(send(sql, params, "rows"), ({ rows }) => transform === undefined ? rows : transform(rows))
   const executeValues: Connection["executeValues"] = (sql, params) => Effect.map(send(sql, params, "values"), valuesOf)
   return {
+    raftTransaction: target instanceof ClientTransaction ? target : undefined,
     execute,
     executeRaw: (sql, params) =>
       Effect.flatMap(makeRequests(sql, params, "raw", enclosing), (requests) => runRaw(backend, target, requests)),

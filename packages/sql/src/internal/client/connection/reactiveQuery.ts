@@ -38,16 +38,23 @@ const retryOutages = <A, E, R>(effect: Effect.Effect<A, E, R>, delay: number): E
     )
   })
 
-/** Holds each client's `reactive` function, which the copies of a client share. */
-const unnotified = new WeakSet<object>()
+/** Marks on a client's `reactive` function, which the copies of a client share. Any copy of this package finds them. */
+const [unnotified, local] = [Symbol.for("@effect-raft/sql/Unnotified"), Symbol.for("@effect-raft/sql/Local")]
 
-export const markUnnotified = (sql: SqlClient.SqlClient): SqlClient.SqlClient => {
-  unnotified.add(sql.reactive)
+const mark = (key: symbol) => (sql: SqlClient.SqlClient): SqlClient.SqlClient => {
+  Reflect.set(sql.reactive, key, true)
   return sql
 }
 
+export const markUnnotified = mark(unnotified)
+
+export const markLocal = mark(local)
+
 /** Whether the client's reactive queries rerun after the writes of other processes. */
-export const isNotified = (sql: SqlClient.SqlClient): boolean => sql.driver === "raft" && !unnotified.has(sql.reactive)
+export const isNotified = (sql: SqlClient.SqlClient): boolean => sql.driver === "raft" && !(unnotified in sql.reactive)
+
+/** Whether the client's notifications come from the database that serves its stale reads. */
+export const isLocal = (sql: SqlClient.SqlClient): boolean => local in sql.reactive
 
 export const make = (reactivity: Reactivity.Reactivity): Reactivity.Reactivity["query"] => (keys, effect) =>
   reactivity.query(keysOf(keys), retryOutages(effect, backoff.first))

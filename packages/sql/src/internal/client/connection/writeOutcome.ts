@@ -15,6 +15,10 @@ const causesOf = (error: unknown): ReadonlyArray<unknown> => {
   return Predicate.hasProperty(error, "cause") && !(error instanceof Fatal) ? [error.cause] : []
 }
 
+/** Whether the cluster was unavailable, as opposed to rejecting a statement. */
+export const isOutage = ({ reason }: SqlError.SqlError): boolean =>
+  reason._tag === "LockTimeoutError" || reason._tag === "ConnectionError"
+
 /** Also ends a cycle of causes. */
 const maxDepth = 32
 

@@ -9,6 +9,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Due, Job, JobTable } from "./jobTable.ts"
+import type { SharedWrite } from "./sharedWrite.ts"
 
 /** The maximum number of jobs in one claim. */
 const maxClaim = 256
@@ -27,6 +28,7 @@ export interface Delivery {
 
 interface Options {
   readonly table: JobTable
+  readonly shared: Pick<SharedWrite, "awaitStart" | "claim">
   readonly queue: string
   readonly isolation: Isolation
   /** The longest sleep in milliseconds, because due times are on the wall clock, which may be adjusted. */
@@ -61,6 +63,15 @@ export class Dispatcher {
     this.#isStale = true
   }
 
+  /** Claims without a query, because this process offers a job. An idle dispatcher starts before this returns. */
+  expectJob(): void {
+    this.#claims++
+    this.#due = { ...this.#due, waiting: 0 }
+    // A claim that is already in flight misses the job, and overwrites the due time.
+    this.#isStale = true
+    this.#wakeup.openUnsafe()
+  }
+
   /** A dispatcher that works through a backlog needs no query, because each claim returns the next due time. */
   get needsDue(): boolean {
     return this.#isStale && this.#isIdle && this.#workers.size > 0
@@ -90,14 +101,17 @@ export class Dispatcher {
   }
 
   run(): Effect.Effect<never> {
-    return Effect.forever(Effect.catchCause(this.#step(), (cause) => {
-      const isFirst = this.#limit > 1
-      this.#limit = 1
-      this.#due = unknown
-      this.#isStale = true
-      const warn = Effect.logWarning(`the queue ${this.#options.queue} cannot take jobs, and keeps trying`, cause)
-      return Effect.andThen(isFirst ? warn : Effect.void, Effect.sleep(retryDelay))
-    }))
+    return Effect.forever(
+      Effect.catchCause(this.#step(), (cause) => {
+        const isFirst = this.#limit > 1
+        this.#limit = 1
+        this.#due = unknown
+        this.#isStale = true
+        const warn = Effect.logWarning(`the queue ${this.#options.queue} cannot take jobs, and keeps trying`, cause)
+        return Effect.andThen(isFirst ? warn : Effect.void, Effect.sleep(retryDelay))
+      }),
+      { disableYield: true }
+    )
   }
 
   #step() {
@@ -118,32 +132,30 @@ export class Dispatcher {
     })
   }
 
-  #claim(kind: keyof Due) {
-    const { isolation, queue, table } = this.#options
-    return Effect.gen({ self: this }, function*() {
-      // Workers that finish together join the same claim.
-      yield* Effect.yieldNow
-      const [lock, now] = [yield* drawTicket, yield* Clock.currentTimeMillis]
-      const endTurn = kind === "expired" && this.#workers.size > 0 ? isolation.tryStart() : undefined
-      const limit = kind === "waiting" ? Math.min(this.#limit, this.#workers.size) : Number(endTurn !== undefined)
-      if (limit === 0) return
-      this.#doubtfulLock = lock
-      this.#isStale = false
-      const { due, jobs } = yield* Effect.onError(
-        table.claim(queue, kind, lock, limit, now),
-        () => Effect.sync(() => endTurn?.())
-      )
-      this.#doubtfulLock = undefined
-      this.#claims++
-      this.#due = due
-      this.#limit = Math.min(maxClaim, 2 * this.#limit)
-      if (jobs.length === 0) endTurn?.()
-      const undelivered = jobs.map((job) => ({ job, endTurn })).filter((each) => !this.#deliver(each))
-      yield* Effect.forEach(undelivered, (each) => this.#release(each), { concurrency: "unbounded" })
-      // A job that is due but cannot be claimed has a time in a foreign format. It must not flood the log.
-      if (due[kind] <= now && jobs.length === 0) yield* Effect.sleep(retryDelay)
-    })
-  }
+  readonly #claim = Effect.fnUntraced({ self: this }, function*(kind: keyof Due) {
+    const { isolation, queue, shared, table } = this.#options
+    // Workers that finish meanwhile join the same claim.
+    yield* shared.awaitStart
+    const [lock, now] = [yield* drawTicket, yield* Clock.currentTimeMillis]
+    const endTurn = kind === "expired" && this.#workers.size > 0 ? isolation.tryStart() : undefined
+    const limit = kind === "waiting" ? Math.min(this.#limit, this.#workers.size) : Number(endTurn !== undefined)
+    if (limit === 0) return
+    this.#doubtfulLock = lock
+    this.#isStale = false
+    const { due, jobs } = yield* Effect.onError(
+      table.claim(queue, kind, lock, limit, now, shared.claim),
+      () => Effect.sync(() => endTurn?.())
+    )
+    this.#doubtfulLock = undefined
+    this.#claims++
+    this.#due = due
+    this.#limit = Math.min(maxClaim, 2 * this.#limit)
+    if (jobs.length === 0) endTurn?.()
+    const undelivered = jobs.map((job) => ({ job, endTurn })).filter((each) => !this.#deliver(each))
+    yield* Effect.forEach(undelivered, (each) => this.#release(each), { concurrency: "unbounded" })
+    // A job that is due but cannot be claimed has a time in a foreign format. It must not flood the log.
+    if (due[kind] <= now && jobs.length === 0) yield* Effect.sleep(retryDelay)
+  })
 
   /** Returns `false` if all workers have stopped waiting. */
   #deliver(delivery: Delivery): boolean {

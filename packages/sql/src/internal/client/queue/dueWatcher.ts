@@ -2,10 +2,20 @@
  * Finds the queues that a commit has changed. All queues share one table, so a notification does not say which. One
  * query answers that for all waiting queues of a process, and only those with a new due time wake up.
  */
+import { isTestClock } from "effect-raft/shared/Work"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
+import type { SqlClient } from "effect/sql"
+import * as Stream from "effect/Stream"
+import { Consistency } from "../connection/connection.ts"
+import { isLocal } from "../connection/reactiveQuery.ts"
 import { type Dispatcher, retryDelay } from "./dispatcher.ts"
 import type { JobTable } from "./jobTable.ts"
+
+/** Notifications cause at most one query in this many milliseconds. */
+const changeInterval = 20
+
+const pause = Effect.clockWith((clock) => isTestClock(clock) ? Effect.void : Effect.sleep(changeInterval))
 
 export class DueWatcher {
   readonly #table: JobTable
@@ -21,11 +31,27 @@ export class DueWatcher {
   /** Requests a query for the dispatchers that wait for one. */
   readonly request = (): void => void this.#isRequested.openUnsafe()
 
+  /** Reports a change by this process, so that a client without notifications need not wait for its next poll. */
+  wake(queue: string): void {
+    this.dispatchers.get(queue)?.invalidate()
+    this.request()
+  }
+
+  /** Reports that this process offers a job that is due. */
+  readonly expectJob = (queue: string): void => this.dispatchers.get(queue)?.expectJob()
+
   /** Reports that the table may have changed. */
   readonly onChange: Effect.Effect<void> = Effect.sync(() => {
     for (const dispatcher of this.dispatchers.values()) dispatcher.invalidate()
     this.request()
   })
+
+  /** Runs the queries, and requests them when the table changes. */
+  watch(sql: SqlClient.SqlClient, tableName: string): Effect.Effect<void> {
+    // On a member a stale read is enough, because every write that it misses causes another notification.
+    const queries = Effect.provideService(this.run(), Consistency, isLocal(sql) ? { consistency: "stale" } : {})
+    return Effect.raceFirst(queries, Stream.runDrain(sql.reactive([tableName], Effect.andThen(this.onChange, pause))))
+  }
 
   run(): Effect.Effect<never> {
     let hasWarned = false

@@ -15,6 +15,14 @@ export interface Job {
   readonly lock: string
 }
 
+export interface NewJob {
+  readonly id: string
+  readonly queue: string
+  readonly element: string
+}
+
+export const lengthOf = ({ element, id, queue }: NewJob): number => element.length + id.length + queue.length
+
 /** When a queue's next job can be claimed, unless the table changes. */
 export interface Due {
   /** A job that no worker holds. */
@@ -28,12 +36,23 @@ interface Next {
   readonly acquired: string | null
 }
 
+export type ClaimStatements = readonly [Statement.Statement<Omit<Job, "lock">>, Statement.Statement<Next>]
+
+export type ClaimRows = readonly [ReadonlyArray<Omit<Job, "lock">>, ReadonlyArray<Next>]
+
+type WriteClaim = (statements: ClaimStatements) => Effect.Effect<ClaimRows, SqlError.SqlError>
+
+type Statements = ReadonlyArray<Statement.Statement<object>>
+
 /** A name, or an expression for it. */
 type QueueName = string | Statement.Fragment
 
 type Write = Effect.Effect<unknown, SqlError.SqlError>
 
 const cleanupBatch = 500
+
+/** The maximum number of rows in one `INSERT`. */
+const maxInserted = 64
 
 /** The times whose text sorts correctly. */
 export const [minTime, maxTime] = [Date.parse("0000-01-01"), Date.parse("9999-12-31")]
@@ -49,10 +68,12 @@ const withNow = <A, E>(use: (now: number) => Effect.Effect<A, E>) => Effect.flat
 export class JobTable {
   readonly #sql: SqlClient.SqlClient
   readonly #table: Statement.Identifier
+  readonly name: string
   readonly lockLifetime: number
 
   constructor(sql: SqlClient.SqlClient, name: string, lockExpiration: number) {
     this.#sql = sql
+    this.name = name
     this.#table = sql(name)
     // Effect's store rounds the time of a lock down to a second.
     this.lockLifetime = lockExpiration + 1000
@@ -70,7 +91,7 @@ export class JobTable {
   }
 
   /** Locks up to `limit` jobs of one kind, and returns them with the `Due` of the remaining ones. */
-  claim(queue: string, kind: keyof Due, lock: string, limit: number, now: number) {
+  claim(queue: string, kind: keyof Due, lock: string, limit: number, now: number, write: WriteClaim = this.#sql.batch) {
     const condition = kind === "waiting"
       ? this.#sql`visible_at <= ${textOf(now)} AND acquired_at IS NULL`
       : this.#sql`${this.#beforeFirstWaiting(queue)} AND acquired_at <= ${textOf(now - this.lockLifetime)}`
@@ -79,7 +100,7 @@ export class JobTable {
       WHERE sequence IN (SELECT sequence ${this.#pending(queue)} AND ${condition}
         ORDER BY visible_at, sequence LIMIT ${limit})
       RETURNING sequence, id, element, attempts`
-    return Effect.map(this.#sql.batch([claim, this.#sql<Next>`SELECT ${this.#next(queue)}`]), ([rows, [next]]) => ({
+    return Effect.map(write([claim, this.#sql<Next>`SELECT ${this.#next(queue)}`]), ([rows, [next]]) => ({
       jobs: rows.map((row): Job => ({ ...row, attempts: Number(row.attempts), lock })),
       due: this.#dueOf(next)
     }))
@@ -100,16 +121,46 @@ export class JobTable {
     return Effect.map(update, (rows) => rows.length > 0)
   }
 
-  /** A success counts even if the lock has expired. A worker that has taken over then loses its lock. */
-  complete(jobs: ReadonlyArray<Job>): Write {
-    const [first] = jobs
-    // One statement text for any number of jobs, so that it is prepared once.
-    const condition = jobs.length === 1 && first !== undefined
-      ? this.#sql`sequence = ${first.sequence}`
-      : this.#sql`sequence IN (SELECT value FROM json_each(${`[${jobs.map(({ sequence }) => sequence).join()}]`}))`
-    return withNow((now) => this.#sql`UPDATE ${this.#table}
-        SET state = 'completed', updated_at = ${textOf(now)}, acquired_by = NULL, acquired_at = NULL
-        WHERE ${condition}`)
+  complete(job: Job): Write {
+    return withNow((now) => Effect.all(this.completions([job], now)))
+  }
+
+  /**
+   * A success counts even if the lock has expired. A worker that has taken over then loses its lock.
+   *
+   * The list is padded to a power of two, so that few strings are prepared. With `json_each`, each write needs a trial.
+   */
+  completions(jobs: ReadonlyArray<Job>, now: number): Statements {
+    if (jobs.length === 0) return []
+    const length = 2 ** Math.ceil(Math.log2(jobs.length))
+    const sequences = [...jobs, ...jobs].slice(0, length).map(({ sequence }) => sequence)
+    return [this.#sql`UPDATE ${this.#table}
+      SET state = 'completed', updated_at = ${textOf(now)}, acquired_by = NULL, acquired_at = NULL
+      WHERE sequence IN ${this.#sql.in(sequences)}`]
+  }
+
+  /** Stores the rows that Effect's store would, with times in whole seconds. Each statement has a power of two rows. */
+  insertions(jobs: ReadonlyArray<NewJob>, now: number): Statements {
+    if (jobs.length === 0) return []
+    const [count, time] = [Math.min(maxInserted, 2 ** Math.floor(Math.log2(jobs.length))), textOf(now).slice(0, 19)]
+    const rows = this.#sql.unsafe(
+      Array(count).fill("(?, ?, ?)").join(),
+      jobs.slice(0, count).flatMap(({ element, id, queue }) => [id, queue, element])
+    )
+    const insert = this.#insert("column1, column2, column3", time, this.#sql`(VALUES ${rows})`)
+    return [insert, ...this.insertions(jobs.slice(count), now)]
+  }
+
+  /** The text that stores a JSON array of `[id, queue, element]`. In a transaction, `json_each` needs no trial. */
+  insertionOfJson(): string {
+    const [time, source] = [this.#sql.literal("CURRENT_TIMESTAMP"), this.#sql.literal("json_each(?)")]
+    return this.#insert("value ->> 0, value ->> 1, value ->> 2", time, source).compile()[0]
+  }
+
+  #insert(columns: string, time: string | Statement.Fragment, source: Statement.Fragment) {
+    return this.#sql`INSERT OR IGNORE INTO ${this.#table}
+      (id, queue_name, element, state, attempts, visible_at, created_at, updated_at)
+      SELECT ${this.#sql.literal(columns)}, 'pending', 0, ${time}, ${time}, ${time} FROM ${source}`
   }
 
   /** Returns a job to the queue without counting the attempt. */

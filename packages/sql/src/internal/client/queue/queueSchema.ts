@@ -23,3 +23,18 @@ export const ensure = Effect.fnUntraced(
     (error) => SqlError.isSqlError(error.cause) ? Effect.fail(error.cause) : Effect.die(error)
   )
 )
+
+/** Whether the application has added nothing that could reject a job: no trigger, index, expression or foreign key. */
+export const isUnmodified = (
+  sql: SqlClient.SqlClient,
+  tableName: string
+): Effect.Effect<boolean, SqlError.SqlError> => {
+  const indexes = ["id", "take", "update", "finished"].map((suffix) => `idx_${tableName}_${suffix}`)
+  const objects = sql<{ readonly type: string; readonly sql: string }>`SELECT type, sql FROM sqlite_schema
+    WHERE tbl_name = ${tableName} COLLATE NOCASE AND name NOT IN ${sql.in(indexes)}`
+  return Effect.map(
+    objects,
+    ([first, ...others]) =>
+      first?.type === "table" && others.length === 0 && !/\b(AS|CHECK|REFERENCES|STRICT)\b/i.test(first.sql)
+  )
+}

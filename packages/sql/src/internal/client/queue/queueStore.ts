@@ -1,9 +1,7 @@
-/**
- * The `PersistedQueueStore` of `SqlQueue`. It offers through Effect's SQL store, whose `take` would poll with writes.
- */
+/** The `PersistedQueueStore` of `SqlQueue`. It has the table of Effect's SQL store, whose `take` polls with writes. */
 import * as Millis from "effect-raft/shared/Millis"
+import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Work from "effect-raft/shared/Work"
-import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -12,15 +10,16 @@ import * as RcMap from "effect/RcMap"
 import * as RcRef from "effect/RcRef"
 import * as Schedule from "effect/Schedule"
 import { SqlClient, type SqlError } from "effect/sql"
-import * as Stream from "effect/Stream"
 import { Consistency } from "../connection/connection.ts"
 import { isNotified } from "../connection/reactiveQuery.ts"
-import * as Completions from "./completions.ts"
+import { isOutage } from "../connection/writeOutcome.ts"
 import { Dispatcher, retryDelay } from "./dispatcher.ts"
 import { DueWatcher } from "./dueWatcher.ts"
-import { type Job, JobTable, maxTime } from "./jobTable.ts"
+import { type Job, JobTable } from "./jobTable.ts"
 import * as QueueMetrics from "./queueMetrics.ts"
+import * as QueueOffer from "./queueOffer.ts"
 import * as QueueSchema from "./queueSchema.ts"
+import { SharedWrite } from "./sharedWrite.ts"
 
 export interface Options {
   /** The table that holds the jobs of all queues. Default: `effect_queue`. */
@@ -56,11 +55,16 @@ const settingsOf = (options: Options, sql: SqlClient.SqlClient) => {
   return { expiration, pollInterval, refreshInterval, tableName: options.tableName ?? "effect_queue" }
 }
 
-const isOutage = ({ reason }: SqlError.SqlError): boolean =>
-  reason._tag === "LockTimeoutError" || reason._tag === "ConnectionError"
-
 const retryOutages = <A, R>(idempotent: Effect.Effect<A, SqlError.SqlError, R>, duration: number) =>
-  Effect.retry(idempotent, { while: isOutage, schedule: Schedule.upTo(Schedule.spaced(retryDelay), { duration }) })
+  Effect.clockWith((clock) => {
+    let deadline: number | undefined
+    const attempt: typeof idempotent = Effect.catchIf(idempotent, isOutage, (error) => {
+      const now = Monotonic.nowOf(clock)
+      deadline ??= now + duration
+      return now > deadline ? Effect.fail(error) : Effect.delay(attempt, retryDelay)
+    })
+    return attempt
+  })
 
 /** A worker survives a failed write, because the job is recovered when its lock expires. */
 const persist = (job: Job, write: Effect.Effect<unknown, SqlError.SqlError>, duration: number) =>
@@ -89,14 +93,6 @@ const writeOf = (table: JobTable, job: Job, settlement: Exclude<Work.Settlement,
   }
 }
 
-/** SQLite has no date after the year 9999. Effect's store would insert nothing, and report a success. */
-const checkDelay = ({ delay, name }: Parameters<Store["offer"]>[0]) =>
-  Effect.flatMap(Clock.currentTimeMillis, (now) => {
-    if (delay === undefined || now + Duration.toMillis(delay) < maxTime) return Effect.void
-    const message = `the delay of a job in ${name} must end before the year 10000, but is ${Duration.format(delay)}`
-    return Effect.fail(new PersistedQueue.PersistedQueueError({ message }))
-  })
-
 const cleanupOf = (table: JobTable): Store["cleanup"] => ({ failedTimeToLive = Duration.infinity, timeToLive }) =>
   table.cleanup("completed", Duration.toMillis(timeToLive)).pipe(
     Effect.andThen(table.cleanup("failed", Duration.toMillis(failedTimeToLive))),
@@ -104,48 +100,26 @@ const cleanupOf = (table: JobTable): Store["cleanup"] => ({ failedTimeToLive = D
     Effect.asVoid
   )
 
-/** A `take` inside a transaction completes its job in that transaction. Other jobs share their writes. */
-const completionOf = (sql: SqlClient.SqlClient, table: JobTable) => {
-  const completeTogether = Completions.make(table)
-  return (job: Job) =>
-    Effect.flatMap(
-      Effect.serviceOption(sql.transactionService),
-      (transaction) => transaction._tag === "Some" ? table.complete([job]) : completeTogether(job)
-    )
-}
-
-/** Background work must not inherit a worker's transaction or stale reads. */
-const detachment = Effect.fnUntraced(function*(sql: SqlClient.SqlClient) {
-  const context = Context.add(Context.omit(sql.transactionService)(yield* Effect.context()), Consistency, {})
-  return <A>(work: Effect.Effect<A>) => Effect.setContext(work, context)
-})
-
 export const make = Effect.fnUntraced(function*(options: Options) {
   const sql = (yield* SqlClient.SqlClient).withoutTransforms()
   const { expiration, pollInterval, refreshInterval, tableName } = settingsOf(options, sql)
   yield* retryOutages(QueueSchema.ensure(tableName), patience.start)
-  const { offer } = yield* PersistedQueue.makeStorageSql({ tableName })
+  const store = yield* PersistedQueue.makeStorageSql({ tableName })
   const table = new JobTable(sql, tableName, expiration)
   yield* QueueMetrics.make(sql, tableName)
 
-  const detached = yield* detachment(sql)
+  // Background work must not inherit a worker's transaction or stale reads.
+  const context = Context.add(Context.omit(sql.transactionService)(yield* Effect.context()), Consistency, {})
+  const detached = <A>(work: Effect.Effect<A>) => Effect.setContext(work, context)
   const [watcher, isolation] = [new DueWatcher(table, pollInterval), yield* Work.currentIsolation]
-  const watching = yield* RcRef.make({
-    acquire: Effect.forkScoped(
-      detached(Effect.raceFirst(watcher.run(), Stream.runDrain(sql.reactive([tableName], watcher.onChange))))
-    )
-  })
-  /** Spares a client without notifications the wait for its own changes. */
-  const wake = (queue: string) =>
-    sql.afterCommit(Effect.sync(() => {
-      watcher.dispatchers.get(queue)?.invalidate()
-      watcher.request()
-    }))
+  const watching = yield* RcRef.make({ acquire: Effect.forkScoped(detached(watcher.watch(sql, tableName))) })
+  const shared = new SharedWrite({ sql, table, context, beforeOffer: watcher.expectJob })
   const release = (job: Job) => Effect.tap(persist(job, table.release(job), patience.release), watcher.onChange)
   const dispatchers = yield* RcMap.make({
     idleTimeToLive: "30 seconds",
     lookup: Effect.fnUntraced(function*(queue: string) {
-      const dispatcher = new Dispatcher({ isolation, pollInterval, queue, release, requestDue: watcher.request, table })
+      const requestDue = watcher.request
+      const dispatcher = new Dispatcher({ isolation, pollInterval, queue, release, requestDue, shared, table })
       yield* RcRef.get(watching)
       yield* Effect.forkScoped(detached(dispatcher.run()))
       watcher.dispatchers.set(queue, dispatcher)
@@ -154,18 +128,17 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     })
   })
 
-  const complete = completionOf(sql, table)
   const claimOf = (queue: string, job: Job): Work.Claim => ({
     id: job.id,
     attempts: job.attempts,
     text: job.element,
     lease: () => table.lockLifetime,
     renewInterval: refreshInterval,
-    renew: detached(Effect.orDie(Effect.retry(table.refresh(job), Schedule.spaced(retryDelay)))),
+    renew: Effect.suspend(() => detached(Effect.orDie(Effect.retry(table.refresh(job), Schedule.spaced(retryDelay))))),
     settle: (settlement) => {
-      if (settlement._tag === "Completed") return persist(job, complete(job), expiration)
+      if (settlement._tag === "Completed") return persist(job, shared.complete(job), expiration)
       const write = persist(job, writeOf(table, job, settlement), settlement._tag === "Released" ? 0 : expiration)
-      return Effect.andThen(write, wake(queue))
+      return Effect.andThen(write, sql.afterCommit(Effect.sync(() => watcher.wake(queue))))
     }
   })
 
@@ -183,7 +156,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   })
 
   return PersistedQueue.PersistedQueueStore.of({
-    offer: (job) => checkDelay(job).pipe(Effect.andThen(offer(job)), Effect.andThen(wake(job.name))),
+    offer: QueueOffer.make({ shared, sql, store, table, watcher }),
     take: Work.makeTake({ claim, isUndecodable: PersistedQueue.isDeadLetterCause }),
     cleanup: cleanupOf(table)
   })

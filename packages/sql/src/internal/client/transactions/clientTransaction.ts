@@ -23,6 +23,7 @@ import * as Errors from "../connection/errors.ts"
 import { isKeysOff, KeyPragmas } from "../connection/keyPragmas.ts"
 import { LazyRowIds } from "../connection/lazyRowIds.ts"
 import * as KeylessRetry from "./keylessRetry.ts"
+import { MergedWrite } from "./mergedWrite.ts"
 import * as OutsideWrites from "./outsideWrites.ts"
 import { Permit } from "./permit.ts"
 import type { Enclosing } from "./scriptTransactions.ts"
@@ -37,7 +38,7 @@ export class ClientTransaction {
   #issued = 0
   /** The deferred statements, in order. Each follows the operation with the number `after`. */
   readonly #deferred: Array<{ readonly request: Request; readonly after: number }> = []
-  /** Why a savepoint could not be rolled back or released. The transaction then cannot commit. */
+  /** Why a deferred statement has failed. The transaction then cannot commit. */
   #aborted: Cause.Cause<SqlError.SqlError> | undefined
   /** Whether a retry without foreign keys could avoid a statement's error. See `keylessRetry.ts`. */
   needsKeylessRetry = false
@@ -111,6 +112,26 @@ export class ClientTransaction {
    */
   endSavepoint(request: Request): Effect.Effect<void> {
     return Effect.sync(() => void this.#deferred.push({ request, after: this.#issued }))
+  }
+
+  get issued(): number {
+    return this.#issued
+  }
+
+  /**
+   * Adds an item to a deferred `MergedWrite`, which has the time of the preceding statement. Returns `false` if the
+   * caller has to execute a statement instead. No operation may be in flight, and `sql` may change only after one.
+   */
+  tryMerge(sql: string, item: string): boolean {
+    const [{ end, size, steps }, { maxCommandBytes = 0 }, last] = [this.state, this.#backend, this.#deferred.at(-1)]
+    const [previous, room] = [steps.at(-1), maxCommandBytes - size]
+    if (end !== "open" || this.#isClosed || this.#aborted !== undefined || previous === undefined) return false
+    if (last !== undefined) return last instanceof MergedWrite && last.tryAdd(item, room)
+    const { at, bigints, seed } = previous
+    const merged = new MergedWrite({ sql, params: [], form: "rows", bigints, at, seed: `${seed}.merged` }, this.#issued)
+    if (!merged.tryAdd(item, room)) return false
+    this.#deferred.push(merged)
+    return true
   }
 
   /** Runs an operation after all earlier operations and deferred statements. */

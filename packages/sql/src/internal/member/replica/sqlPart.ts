@@ -11,6 +11,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Reactivity from "effect/reactivity/Reactivity"
 import { SqlClient } from "effect/sql"
+import { markLocal } from "../../client/connection/reactiveQuery.ts"
 import * as Client from "../../client/connection/sqlClient.ts"
 import { runtime as loaded } from "../../sqlite/versions/runtime.ts"
 import { isSteady } from "../../sqlite/versions/versionRecord.ts"
@@ -158,7 +159,7 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     const limit = max === undefined ? "statementTimeout" : Timeout.toMillis(max, "maxStatementTimeout")
     const onRequest = yield* OperatorServer.make({ member, raft: { ...raft, propose }, statements, hashes })
     const served = allows && { handle: yield* ClientConnection.serve(member, allows, limit, feed) }
-    return { client, onRequest, served }
+    return { client: markLocal(client), onRequest, served }
   })
   const report = () => ({ diskBytes: health?.diskBytes, details: monitor.details() })
   return { machine, connect, report, metrics: monitor.metrics }

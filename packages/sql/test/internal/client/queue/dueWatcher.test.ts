@@ -32,7 +32,8 @@ it.effect("a failed query for due jobs is repeated after the retry delay, with o
       )
     const watcher = new DueWatcher(table, pollInterval)
     const release = () => Effect.void
-    const dispatcher = new Dispatcher({ isolation, pollInterval, queue, release, requestDue: watcher.request, table })
+    const [requestDue, shared] = [watcher.request, { awaitStart: Effect.yieldNow, claim: sql.batch }]
+    const dispatcher = new Dispatcher({ isolation, pollInterval, queue, release, requestDue, shared, table })
     watcher.dispatchers.set(queue, dispatcher)
     const lines: Array<string> = []
     const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
