@@ -35,22 +35,27 @@ it.live("a member with a file and an HTTP client receive each other's jobs", () 
     }
   }))
 
-it.live("a member with a waiting worker applies jobs promptly, but buffers other writes", () =>
+it.live("a member with a waiting worker applies unclaimed jobs promptly, but buffers other writes", () =>
   Effect.gen(function*() {
     const sql = yield* startMember({ file: join(yield* temporaryDirectory, "app.db") })
     const queue = yield* queueOn(sql)
+    const producer = yield* queueOn(sql)
     yield* sql`CREATE TABLE orders (n)`
     yield* Effect.forkChild(Effect.forever(queue.take(Effect.succeed)))
     using send = vi.spyOn(ApplyPipeline.prototype, "send")
     const isObserved = (text: string) => {
       const [pipeline] = send.mock.contexts
-      const command = send.mock.calls.flatMap(([all]) => all).find(({ payload }) => Buffer.from(payload).includes(text))
+      const command = send.mock.calls.flatMap(([all]) => all).findLast(({ payload }) =>
+        Buffer.from(payload).includes(text)
+      )
       return pipeline instanceof ApplyPipeline ? command && pipeline.isObserved(command) : undefined
     }
-    const writes = Effect.all([sql`INSERT INTO orders VALUES (1)`, queue.offer("a receipt")])
+    const writes = Effect.all([sql`INSERT INTO orders VALUES (1)`, producer.offer("a receipt")])
     yield* Effect.repeat(writes, { until: () => isObserved("orders") === false, times: 100 })
     yield* Effect.repeat(writes, { until: () => isObserved("a receipt") === true, times: 100 })
-    expect(["orders", "a receipt"].map(isObserved)).toEqual([false, true])
+    const claimed = Effect.delay(queue.offer("claimed at once"), 20)
+    yield* Effect.repeat(claimed, { until: () => isObserved("claimed at once") === false, times: 100 })
+    expect(["orders", "a receipt", "claimed at once"].map(isObserved)).toEqual([false, true, false])
   }))
 
 it.live("an HTTP client polls one queue although its own offers keep another busy", () =>

@@ -1,4 +1,5 @@
 /** `sql.reactive`: matches table names in any letter case, and waits out an outage instead of failing. */
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import * as Effect from "effect/Effect"
 import type { Reactivity } from "effect/reactivity"
 import type { SqlClient } from "effect/sql"
@@ -38,23 +39,16 @@ const retryOutages = <A, E, R>(effect: Effect.Effect<A, E, R>, delay: number): E
     )
   })
 
-/** Marks on a client's `reactive` function, which the copies of a client share. Any copy of this package finds them. */
-const [unnotified, local] = [Symbol.for("@effect-raft/sql/Unnotified"), Symbol.for("@effect-raft/sql/Local")]
+/** The mark is on a client's `reactive` function, which the copies of a client share. */
+const unnotified = PackageCopies.attachment<true>("sql/Unnotified")
 
-const mark = (key: symbol) => (sql: SqlClient.SqlClient): SqlClient.SqlClient => {
-  Reflect.set(sql.reactive, key, true)
+export const markUnnotified = (sql: SqlClient.SqlClient): SqlClient.SqlClient => {
+  unnotified.attach(sql.reactive, true)
   return sql
 }
 
-export const markUnnotified = mark(unnotified)
-
-export const markLocal = mark(local)
-
 /** Whether the client's reactive queries rerun after the writes of other processes. */
-export const isNotified = (sql: SqlClient.SqlClient): boolean => sql.driver === "raft" && !(unnotified in sql.reactive)
-
-/** Whether the client's notifications come from the database that serves its stale reads. */
-export const isLocal = (sql: SqlClient.SqlClient): boolean => local in sql.reactive
+export const isNotified = (sql: SqlClient.SqlClient): boolean => sql.driver === "raft" && !unnotified.find(sql.reactive)
 
 export const make = (reactivity: Reactivity.Reactivity): Reactivity.Reactivity["query"] => (keys, effect) =>
   reactivity.query(keysOf(keys), retryOutages(effect, backoff.first))

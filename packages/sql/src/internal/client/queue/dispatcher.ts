@@ -143,7 +143,7 @@ export class Dispatcher {
     this.#doubtfulLock = lock
     this.#isStale = false
     const { due, jobs } = yield* Effect.onError(
-      table.claim(queue, kind, lock, limit, now, shared.claim),
+      table.claim(queue, kind, lock, limit, now, (claim) => shared.claim(claim, queue, kind === "waiting" ? limit : 0)),
       () => Effect.sync(() => endTurn?.())
     )
     this.#doubtfulLock = undefined

@@ -8,14 +8,17 @@ import * as Latch from "effect/Latch"
 import type { SqlClient } from "effect/sql"
 import * as Stream from "effect/Stream"
 import { Consistency } from "../connection/connection.ts"
-import { isLocal } from "../connection/reactiveQuery.ts"
 import { type Dispatcher, retryDelay } from "./dispatcher.ts"
 import type { JobTable } from "./jobTable.ts"
+import * as MemberFeed from "./memberFeed.ts"
 
 /** Notifications cause at most one query in this many milliseconds. */
 const changeInterval = 20
 
-const pause = Effect.clockWith((clock) => isTestClock(clock) ? Effect.void : Effect.sleep(changeInterval))
+/** The same for the writes that leave no job waiting. Those matter only for the times at which their locks expire. */
+const quietInterval = 1000
+
+const pause = (millis: number) => Effect.clockWith((clock) => isTestClock(clock) ? Effect.void : Effect.sleep(millis))
 
 export class DueWatcher {
   readonly #table: JobTable
@@ -47,10 +50,27 @@ export class DueWatcher {
   })
 
   /** Runs the queries, and requests them when the table changes. */
-  watch(sql: SqlClient.SqlClient, tableName: string): Effect.Effect<void> {
+  watch(sql: SqlClient.SqlClient): Effect.Effect<void> {
+    const [feed, { name }] = [MemberFeed.find(sql), this.#table]
+    const report = (interval: number) => Effect.andThen(this.onChange, pause(interval))
+    if (feed === undefined) {
+      return Effect.raceFirst(this.run(), Stream.runDrain(sql.reactive([name], report(changeInterval))))
+    }
+    const [changed, changedQuietly] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const follow = (latch: Latch.Latch, interval: number) =>
+      Effect.forever(latch.await.pipe(
+        // The notification comes from inside the apply pipeline, which a query must not enter again.
+        Effect.andThen(Effect.yieldNow),
+        Effect.andThen(latch.close),
+        Effect.andThen(report(interval))
+      ))
     // On a member a stale read is enough, because every write that it misses causes another notification.
-    const queries = Effect.provideService(this.run(), Consistency, isLocal(sql) ? { consistency: "stale" } : {})
-    return Effect.raceFirst(queries, Stream.runDrain(sql.reactive([tableName], Effect.andThen(this.onChange, pause))))
+    const queries = Effect.provideService(this.run(), Consistency, { consistency: "stale" })
+    return Effect.acquireUseRelease(
+      Effect.sync(() => feed.watch(name, (isQuiet) => (isQuiet ? changedQuietly : changed).openUnsafe())),
+      () => Effect.raceAllFirst([queries, follow(changed, changeInterval), follow(changedQuietly, quietInterval)]),
+      (cancel) => Effect.sync(cancel)
+    )
   }
 
   run(): Effect.Effect<never> {

@@ -16,6 +16,7 @@ import { StatementTimeout } from "../../statements/statementTimeout.ts"
 import { isOutage, mayHaveHappened } from "../connection/writeOutcome.ts"
 import { isGuarded } from "../transactions/outsideWrites.ts"
 import { type ClaimRows, type ClaimStatements, type Job, type JobTable, lengthOf, type NewJob } from "./jobTable.ts"
+import { quietMark } from "./memberFeed.ts"
 
 /** A group is full with this many completions, offers or claims, or this many characters in its offers. */
 const limits = { completions: 1024, offers: 256, claims: 32, length: 128 * 1024 }
@@ -28,11 +29,20 @@ class Group {
   /** Each job has the span of its caller. */
   readonly offers = new Map<NewJob, Tracer.AnySpan | undefined>()
   readonly claims: Array<ClaimStatements> = []
+  /** How many waiting jobs the claim of each queue can take. */
+  readonly capacities = new Map<string, number>()
   length = 0
   readonly mayStart = Latch.makeUnsafe()
   readonly isStarting = Latch.makeUnsafe()
   /** The rows of the claims' statements. */
   readonly result = Deferred.makeUnsafe<ReadonlyArray<ReadonlyArray<object>>, SqlError.SqlError>()
+
+  /** Whether the claims take at least as many jobs from each queue as the offers add. */
+  get isQuiet(): boolean {
+    const left = new Map(this.capacities)
+    for (const { queue } of this.offers.keys()) left.set(queue, (left.get(queue) ?? 0) - 1)
+    return [...left.values()].every((count) => count >= 0)
+  }
 
   get isFull(): boolean {
     return this.completions.size >= limits.completions || this.offers.size >= limits.offers ||
@@ -81,9 +91,10 @@ export class SharedWrite {
   /** Waits until the last moment at which a claim can join the next write. */
   readonly awaitStart: Effect.Effect<void> = this.#join(Effect.yieldNow, ({ isStarting }) => isStarting.await)
 
-  readonly claim = (statements: ClaimStatements): Effect.Effect<ClaimRows, SqlError.SqlError> => {
+  claim(statements: ClaimStatements, queue: string, capacity: number): Effect.Effect<ClaimRows, SqlError.SqlError> {
     const alone = Effect.suspend(() => this.#options.sql.batch(statements))
-    return this.#join(alone, ({ claims, result }) => {
+    return this.#join(alone, ({ capacities, claims, result }) => {
+      capacities.set(queue, capacity)
       const at = statements.length * (claims.push(statements) - 1)
       // The cast is safe, because a batch returns the rows in the order of its statements.
       const own = Effect.map(Deferred.await(result), (rows) => [rows[at], rows[at + 1]] as ClaimRows)
@@ -132,6 +143,7 @@ export class SharedWrite {
       ...table.insertions([...group.offers.keys()], now)
     ]
     const statements = [...writes, ...group.claims.flat()]
+    if (statements.length > 0 && group.isQuiet) statements.push(sql.unsafe(quietMark))
     const exit = yield* Effect.exit(statements.length === 0 ? Effect.succeed([]) : traced(group, sql.batch(statements)))
     if (this.#inFlight === group) {
       this.#inFlight = undefined

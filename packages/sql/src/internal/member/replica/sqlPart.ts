@@ -11,8 +11,8 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Reactivity from "effect/reactivity/Reactivity"
 import { SqlClient } from "effect/sql"
-import { markLocal } from "../../client/connection/reactiveQuery.ts"
 import * as Client from "../../client/connection/sqlClient.ts"
+import * as MemberFeed from "../../client/queue/memberFeed.ts"
 import { runtime as loaded } from "../../sqlite/versions/runtime.ts"
 import { isSteady } from "../../sqlite/versions/versionRecord.ts"
 import { partId } from "../../statements/protocol/operations.ts"
@@ -47,6 +47,7 @@ import { LogBinding } from "./logBinding.ts"
 import * as ObservedTables from "./observedTables.ts"
 import { observe } from "./observers.ts"
 import * as Replica from "./openReplica.ts"
+import * as QuietWrites from "./quietWrites.ts"
 import * as Retention from "./retention.ts"
 import { SlowApply } from "./slowApply.ts"
 import * as Machine from "./stateMachine.ts"
@@ -82,6 +83,7 @@ const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runti
   const slowApply = new SlowApply(yield* Clock.Clock)
   const feed = yield* ChangeFeed.make
   const observedTables = replica.pipeline && (yield* ObservedTables.make(replica.pipeline, call, reactivity, feed))
+  const quiet = QuietWrites.make(replica.pipeline, reactivity, feed)
   const database = Machine.make(replica, (tables, hasChangedSchema) => {
     if (hasChangedSchema) observedTables?.onSchemaChange()
     feed.record(tables)
@@ -97,7 +99,7 @@ const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runti
   const repair = new SelfRepair(call, health !== undefined)
   const hashes = new RecentHashes(repair.compare)
   const [pages, progress] = [new PageComparison(replica), new ScanProgress()]
-  const observed = observe(repair.extend(pages.extend(database)), [vacuums, slowApply, hashes, progress])
+  const observed = observe(repair.extend(pages.extend(database)), [vacuums, slowApply, hashes, progress, quiet])
   const gated = gate.extend(reservations.intercept(observed))
   const guarded = health?.extend(gated) ?? gated
   // Omit `verify` for an in-memory database, which cannot change without a command.
@@ -106,12 +108,12 @@ const openMachine = Effect.fnUntraced(function*(options: Options, runtime: Runti
   const files = guarded.files && { ...guarded.files, retention: { ...retention, barrier } }
   const machine: Part.Machine = { ...guarded, disk, files, repair: guarded.repair && { ...guarded.repair, ...hooks } }
   const comparisons = { hashes, pages, progress, repair }
-  return { binding, comparisons, feed, gate, machine, reactivity, replica, reservations, slowApply, vacuums }
+  return { binding, comparisons, feed, gate, machine, quiet, reactivity, replica, reservations, slowApply, vacuums }
 })
 
 const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
   const isFromOtherVersion = yield* Format4.isFromOtherVersion(options.file)
-  const { binding, comparisons, feed, gate, machine, reactivity, replica, reservations, slowApply, vacuums } =
+  const { binding, comparisons, feed, gate, machine, quiet, reactivity, replica, reservations, slowApply, vacuums } =
     yield* openMachine(options, runtime)
   const { hashes, pages, progress, repair } = comparisons
   const { call, health, readers, runningQueries } = replica
@@ -153,13 +155,14 @@ const open = Effect.fnUntraced(function*(options: Options, runtime: Runtime) {
     const tracked = statements.wrap(monitor.wrap(reserving))
     const backend = withLimits(tracked, config, reservations.has)
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
+    MemberFeed.attach(client, quiet)
     const member = ConfirmedWrites.ofRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)
     const { allows, maxStatementTimeout: max } = options
     const limit = max === undefined ? "statementTimeout" : Timeout.toMillis(max, "maxStatementTimeout")
     const onRequest = yield* OperatorServer.make({ member, raft: { ...raft, propose }, statements, hashes })
     const served = allows && { handle: yield* ClientConnection.serve(member, allows, limit, feed) }
-    return { client: markLocal(client), onRequest, served }
+    return { client, onRequest, served }
   })
   const report = () => ({ diskBytes: health?.diskBytes, details: monitor.details() })
   return { machine, connect, report, metrics: monitor.metrics }
