@@ -156,3 +156,27 @@ it("gives a job's call the worker's `shutdownTimeout`, and no more", async () =>
   await Promise.all([runtime.dispose(), vi.advanceTimersByTimeAsync(30_000)])
   assert.deepStrictEqual(finished, [19_000])
 })
+
+it("stops waiting for jobs while a running one finishes, so that other processes get them", async () => {
+  vi.useFakeTimers()
+  let [taken, waiting] = [0, 0]
+  const idle = Effect.acquireUseRelease(
+    Effect.sync(() => waiting++),
+    () => Effect.never,
+    () => Effect.sync(() => waiting--)
+  )
+  const take = <A, E, R>(handler: (job: number, info: QueueWorker.JobInfo) => Effect.Effect<A, E, R>) =>
+    Effect.suspend(() => taken++ === 0 ? handler(1, { id: "1", attempts: 1 }) : idle)
+  const worker = QueueWorker.make({
+    queue: Effect.succeed({ take }),
+    concurrency: 3,
+    execute: () => Effect.sleep(3000)
+  })
+  const runtime = RaftNode.runtime("draining", worker)
+  await Promise.all([runtime.context(), vi.advanceTimersByTimeAsync(100)])
+  const [before, disposed] = [waiting, runtime.dispose()]
+  await vi.advanceTimersByTimeAsync(100)
+  const during = waiting
+  await Promise.all([disposed, vi.advanceTimersByTimeAsync(3000)])
+  assert.deepStrictEqual([before, during, taken], [2, 0, 3])
+})

@@ -18,6 +18,8 @@ const resumeDelay = 1000
 export class WorkerGroup {
   private readonly workers = new Set<Worker>()
   readonly mayStart: Latch.Latch = Latch.makeUnsafe(true)
+  /** The opposite of `mayStart`, because a fiber can wait only for a latch to open. */
+  readonly isPaused: Latch.Latch = Latch.makeUnsafe()
 
   get isBusy(): boolean {
     return [...this.workers].some((worker) => worker.isBusy())
@@ -32,10 +34,11 @@ export class WorkerGroup {
   /** Waits for the running work, and then runs `release`. No new work starts, unless `release` seems to wait for it. */
   stopBefore(release: Effect.Effect<void>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
-      yield* this.mayStart.close
+      yield* Effect.andThen(this.mayStart.close, this.isPaused.open)
       const busy = [...this.workers].filter((worker) => worker.isBusy())
       yield* Effect.forEach(busy, ({ finish }) => finish, { concurrency: "unbounded", discard: true })
-      const resuming = Effect.andThen(Effect.delay(this.mayStart.open, resumeDelay), Effect.never)
+      const resume = Effect.andThen(this.isPaused.close, this.mayStart.open)
+      const resuming = Effect.andThen(Effect.delay(resume, resumeDelay), Effect.never)
       yield* Effect.raceFirst(Effect.uninterruptible(release), resuming)
     })
   }

@@ -52,7 +52,7 @@ export const takeInside = <A, E, R, XA, XE, XR>(
     }
     const taken = take((value, info) => Effect.flatMap(gate.enter, () => run(value, info)))
     return Effect.provideService(taken, Supervision, supervision)
-  })
+  }).pipe(gate.unlessPaused)
 
 export const isLeaseLost = (error: unknown): error is LeaseLost => error instanceof LeaseLost
 

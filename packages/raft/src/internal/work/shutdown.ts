@@ -22,6 +22,10 @@ export interface Gate {
   /** Starts that part. During a shutdown, it waits for the interruption instead. */
   readonly enter: Effect.Effect<void>
   readonly leave: Effect.Effect<void>
+  /**
+   * Abandons a `take` that has not entered the gate when the runtime starts to stop, and repeats it if work resumes.
+   */
+  readonly unlessPaused: <A, E, R>(take: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
   /** Whether the worker as a whole was interrupted, as opposed to one run that has lost its lease. */
   readonly isStopping: () => boolean
   /** Whether that interruption is known to be a shutdown. */
@@ -50,6 +54,18 @@ const whenClockStops = Effect.fnUntraced(function*(clock: Clock.Clock) {
   const realSecond = Effect.provideService(Effect.sleep(1000), Clock.Clock, Clock.Clock.defaultValue())
   for (let before = -1; Monotonic.nowOf(clock) !== before; yield* realSecond) before = Monotonic.nowOf(clock)
 })
+
+const unlessPaused = <A, E, R>(
+  group: WorkerGroup.WorkerGroup,
+  worker: WorkerGroup.Worker,
+  take: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> => {
+  const paused = Effect.flatMap(group.isPaused.await, () => worker.isBusy() ? Effect.never : Effect.succeedNone)
+  return Effect.flatMap(
+    group.mayStart.whenOpen(Effect.raceFirst(Effect.asSome(take), paused)),
+    Option.match({ onSome: Effect.succeed, onNone: () => unlessPaused(group, worker, take) })
+  )
+}
 
 /** Runs a worker's loop, and delays a shutdown by up to `millis` milliseconds while the loop is inside its gate. */
 export const graceful = <A, E, R>(
@@ -94,6 +110,7 @@ export const graceful = <A, E, R>(
     const gate: Gate = {
       enter,
       leave: Effect.asVoid(isOutside.open),
+      unlessPaused: (take) => group === undefined ? take : unlessPaused(group, worker, take),
       isStopping: () => isStopping,
       isShutdown: () => isShutdown
     }

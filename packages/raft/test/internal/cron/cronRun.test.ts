@@ -17,7 +17,13 @@ const job: Job<never, never> = {
   shutdownTimeout: 0
 }
 
-const gate = { enter: Effect.void, leave: Effect.void, isStopping: () => false, isShutdown: () => false }
+const gate = {
+  enter: Effect.void,
+  leave: Effect.void,
+  unlessPaused: <A>(take: A) => take,
+  isStopping: () => false,
+  isShutdown: () => false
+}
 
 // After a lost lease, the record belongs to the next holder of the claim.
 it.effect.each([true, false])(

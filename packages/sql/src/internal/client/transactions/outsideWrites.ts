@@ -37,7 +37,7 @@ interface Attempt {
   readonly due: Set<Write>
   /** The queries of this attempt, inside and outside the transaction. */
   readonly reads: Set<string>
-  /** Work that outlives the callback, such as a timer, is not restricted. */
+  /** Work that outlives the callback, such as a timer, is not restricted, unless a replay has failed. */
   isRunning: boolean
 }
 
@@ -64,9 +64,12 @@ export const track = <Handle, A>(callback: (handle: Handle) => Promise<A>): (han
       const result = await enclosing.run([...running(), attempt], async () => await callback(handle))
       // A write that was left out may have undone one that was replayed.
       const isPartial = attempt.due.size < earlier && dueIn(attempt).length > 0
-      return isPartial ? await Effect.runPromise(Errors.invalid(repeated)) : result
+      if (isPartial) return await Effect.runPromise(Errors.invalid(repeated))
+      attempt.due.clear()
+      return result
     } finally {
-      attempt.isRunning = false
+      // If one branch of `Promise.all` has failed, the others continue, and may still reach a write that is due.
+      attempt.isRunning = dueIn(attempt).length > 0
     }
   }
 }

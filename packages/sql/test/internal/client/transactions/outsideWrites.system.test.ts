@@ -5,6 +5,7 @@ import { describe, expect, it, vi } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import { SqlClient } from "effect/sql"
 import { CompiledQuery } from "kysely"
+import { setTimeout } from "node:timers/promises"
 import { inspect } from "node:util"
 import { backends } from "../../../backends.ts"
 
@@ -58,6 +59,18 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
       Effect.flatMap(setUp, (tools) => Effect.promise(() => body(tools))).pipe(
         Effect.provideServiceEffect(SqlClient.SqlClient, backend)
       ))
+
+  test("does not repeat the write of a branch that outlives a rejected retry", async ({ contended, drain, drizzle }) => {
+    let late: Promise<unknown> = Promise.resolve()
+    const failure = await contended((attempt) => {
+      const changing = drizzle.run(`INSERT INTO log VALUES (${attempt})`).execute()
+      late = Promise.allSettled([changing]).then(() => setTimeout(20)).then(() => drizzle.run(insert))
+      return Promise.all([changing, late])
+    }).catch(inspect)
+    await Promise.allSettled([late])
+    expect(failure).toContain("tx, not db")
+    expect(await drain()).toBe(2)
+  })
 
   test("commits a write once, with and without a conflict", async ({ drain, transactions, writes }) => {
     for (const transaction of transactions) {
