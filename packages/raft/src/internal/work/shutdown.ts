@@ -112,7 +112,7 @@ export const graceful = <A, E, R>(
       leave: Effect.asVoid(isOutside.open),
       unlessPaused: (take) => group === undefined ? take : unlessPaused(group, worker, take),
       isStopping: () => isStopping,
-      isShutdown: () => isShutdown
+      isShutdown: () => isShutdown || (group?.isPaused.isOpen() === true && isOutside.isOpen())
     }
     // A `take` inside a handler is part of the running work, so the group must not pause it.
     const run = Effect.provideService(loop(gate), WorkerGroup.Current, undefined)

@@ -6,7 +6,9 @@
  * The rule: a retry replays the outside writes of earlier attempts, unchanged and in order, and gets their results. No
  * write runs until that replay is complete, and a partial replay cannot commit.
  */
+import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as PackageCopies from "effect-raft/shared/PackageCopies"
+import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type { SqlError } from "effect/sql"
@@ -33,13 +35,18 @@ interface Write {
 interface Attempt {
   /** The outside writes of all attempts that may have happened, in order. */
   readonly writes: Set<Write>
-  /** Those of earlier attempts that this attempt has not replayed. */
-  readonly due: Set<Write>
+  /** Those that this attempt has made or replayed. The others are due. */
+  readonly seen: Map<Write, "made" | "replayed">
   /** The queries of this attempt, inside and outside the transaction. */
   readonly reads: Set<string>
-  /** Work that outlives the callback, such as a timer, is not restricted, unless a replay has failed. */
-  isRunning: boolean
+  /** When the rule stops applying to work that outlives the callback, such as a timer. */
+  until: number
 }
+
+/** If one branch of `Promise.all` fails, the others continue. The rule covers them for this many milliseconds. */
+const afterFailure = 60_000
+
+const now = () => Monotonic.nowOf(Clock.Clock.defaultValue())
 
 /** The attempts whose callbacks enclose the current code, outermost first. A callback may write through any client. */
 const enclosing = PackageCopies.stateOf(
@@ -48,28 +55,25 @@ const enclosing = PackageCopies.stateOf(
   () => new AsyncLocalStorage<ReadonlyArray<Attempt>>()
 )
 
-const running = () => enclosing.getStore()?.filter(({ isRunning }) => isRunning) ?? []
+const running = () => enclosing.getStore()?.filter(({ until }) => now() < until) ?? []
 
-/** Omits a write that was still in flight when the attempt began, and has since failed. */
-const dueIn = ({ due, writes }: Attempt): ReadonlyArray<Write> => [...due].filter((write) => writes.has(write))
+const dueIn = ({ seen, writes }: Attempt): ReadonlyArray<Write> => [...writes].filter((write) => !seen.has(write))
 
 /** Wraps the callback of one transaction. Each call of the result is an attempt. */
 export const track = <Handle, A>(callback: (handle: Handle) => Promise<A>): (handle: Handle) => Promise<A> => {
   const writes = new Set<Write>()
   return async (handle) => {
-    const earlier = writes.size
-    const attempt: Attempt = { writes, due: new Set(writes), reads: new Set(), isRunning: true }
+    const attempt: Attempt = { writes, seen: new Map(), reads: new Set(), until: Infinity }
     try {
       // Await inside the storage, because a returned query builder starts only when it is awaited.
       const result = await enclosing.run([...running(), attempt], async () => await callback(handle))
       // A write that was left out may have undone one that was replayed.
-      const isPartial = attempt.due.size < earlier && dueIn(attempt).length > 0
+      const isPartial = [...attempt.seen.values()].includes("replayed") && dueIn(attempt).length > 0
       if (isPartial) return await Effect.runPromise(Errors.invalid(repeated))
-      attempt.due.clear()
+      attempt.until = -Infinity
       return result
     } finally {
-      // If one branch of `Promise.all` has failed, the others continue, and may still reach a write that is due.
-      attempt.isRunning = dueIn(attempt).length > 0
+      attempt.until = Math.min(attempt.until, now() + afterFailure)
     }
   }
 }
@@ -84,10 +88,11 @@ const repeated = "a transaction's callback wrote outside the transaction, and no
   "The earlier write is not undone, and this one is rejected. Write through the callback's argument (tx, not db), " +
   "or move the write out of the callback"
 
-const recorded = ({ writes }: Attempt, statements: Write["statements"], commit: Commit): Commit => {
+const recorded = ({ seen, writes }: Attempt, statements: Write["statements"], commit: Commit): Commit => {
   const outcome = Deferred.makeUnsafe<ReadonlyArray<ResultSet>, SqlError.SqlError>()
   const write = { statements, changes: changesOf(statements), result: Deferred.await(outcome) }
   writes.add(write)
+  seen.set(write, "made")
   return commit.pipe(
     Effect.tapError((error) => Effect.sync(() => mayHaveHappened(error) || writes.delete(write))),
     Effect.onInterrupt(() => Deferred.complete(outcome, Errors.invalid(repeated))),
@@ -113,7 +118,7 @@ const once = (attempt: Attempt, origin: Origin, steps: ReadonlyArray<Request>, c
     if (next === undefined) return recorded(attempt, statements, commit)
     const isReplay = origin === "autocommit" && isDeepStrictEqual(next.statements, statements)
     if (!isReplay || isStale(next, later, attempt.reads)) return Errors.invalid(repeated)
-    attempt.due.delete(next)
+    attempt.seen.set(next, "replayed")
     return next.result
   })
 

@@ -7,6 +7,7 @@ import { SqlClient } from "effect/sql"
 import { CompiledQuery } from "kysely"
 import { setTimeout } from "node:timers/promises"
 import { inspect } from "node:util"
+import { track } from "../../../../src/internal/client/transactions/outsideWrites.ts"
 import { backends } from "../../../backends.ts"
 
 type Body = (run: (sql: string) => Promise<unknown>) => Promise<unknown>
@@ -70,6 +71,14 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
     await Promise.allSettled([late])
     expect(failure).toContain("tx, not db")
     expect(await drain()).toBe(2)
+  })
+
+  test("replays the write of a branch that outlives a failed first attempt", async ({ drain, drizzle }) => {
+    const attempt = track((other: Promise<void>) =>
+      Promise.all([other, setTimeout(20).then(() => drizzle.run(insert))])
+    )
+    await attempt(Promise.reject(new Error("conflict"))).catch(() => attempt(Promise.resolve()))
+    expect(await drain()).toBe(1)
   })
 
   test("commits a write once, with and without a conflict", async ({ drain, transactions, writes }) => {
