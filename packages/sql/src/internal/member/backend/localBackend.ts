@@ -84,14 +84,11 @@ export const make = (
   const send = (command: Command): Effect.Effect<Reply, Failure> => {
     const sent = Effect.flatMap(format.ensure, () => {
       const bytes = format.version === 2 ? encodeV2(command) : encode(command)
-      return Effect.flatMap(raft.propose(bytes), (reply) => {
-        if (isCertain(command, reply)) return committed
-        // Other writes wait for this result, so that its caller's next write joins their replication round.
-        return command instanceof Transaction ? replyOf(reply) : optimistic.groupCommit.during(replyOf(reply))
-      })
+      return Effect.flatMap(raft.propose(bytes), (reply) => isCertain(command, reply) ? committed : replyOf(reply))
     })
-    const isOrdered = command instanceof Transaction && command.isOrdered
-    return isOrdered ? sent : Effect.andThen(optimistic.groupCommit.wait, sent)
+    return command instanceof Transaction && !command.isOrdered
+      ? Effect.andThen(optimistic.groupCommit.wait, sent)
+      : sent
   }
   const checkAndSend = (command: Command): Effect.Effect<Reply, Failure> => {
     const rejection = CommandChecks.rejectionOf(command)
