@@ -142,13 +142,7 @@ export class Writer {
     }
   })
 
-  /** Called for each statement of an open transaction. */
-  onExecute: () => void = () => {}
-
-  readonly call: Call<Database> = (name, ...args) => {
-    if (name === "execute") this.onExecute()
-    return this.#call(name, args)
-  }
+  readonly call: Call<Database> = (name, ...args) => this.#call(name, args)
 
   readonly close: Effect.Effect<void> = Effect.suspend(() => {
     this.#isClosing = true

@@ -39,12 +39,6 @@ const pauseFactor = 19
 /** A failed check counts as a scan of its whole duration, and of at least this many milliseconds. */
 const minFailedMillis = 5000
 
-/**
- * An admission check may start a process, which would take the CPU from a burst of transactions. It waits for a gap
- * between their statements, unless the burst lasts too long. In milliseconds.
- */
-const burstLimits = { gap: 250, longest: 5000 }
-
 /** Common table expressions are excluded, because nested ones can take exponential time to compile. */
 const isCandidate = (sql: string): boolean =>
   sql.length <= maxSqlLength && /^\s*select\b/i.test(sql) && !/\bwith\b/i.test(sql)
@@ -70,7 +64,6 @@ export class InlineReads {
   #measured = new Map<string, boolean>()
   /** Infinite while a verdict is in progress. */
   #nextVerdictAt = 0
-  readonly #burst = { start: Number.NEGATIVE_INFINITY, last: Number.NEGATIVE_INFINITY }
 
   constructor(options: Options) {
     this.#options = options
@@ -106,18 +99,7 @@ export class InlineReads {
       this.#tracked.set(sql, tracked = { isAdmitted: undefined, remaining: runsBeforeVerdict })
     }
     const isDue = --tracked.remaining <= 0 && tracked.isAdmitted === undefined
-    if (isDue && this.#options.now() >= Math.max(this.#nextVerdictAt, this.#burstEnd)) this.#judge(sql, tracked)
-  }
-
-  /** Records a statement of a transaction. */
-  onExecute(): void {
-    const now = this.#options.now()
-    if (now - this.#burst.last > burstLimits.gap) this.#burst.start = now
-    this.#burst.last = now
-  }
-
-  get #burstEnd(): number {
-    return Math.min(this.#burst.last + burstLimits.gap, this.#burst.start + burstLimits.longest)
+    if (isDue && this.#options.now() >= this.#nextVerdictAt) this.#judge(sql, tracked)
   }
 
   /** Invalidates all verdicts and measurements. A verdict in progress writes to the old maps, so it is dropped too. */
@@ -168,7 +150,6 @@ export const open = Effect.fnUntraced(function*(
   const inline = new InlineReads({ connection, health, judge: pool.judge, fork, now })
   const slices = new TimeSlices(now, fork)
   writer.onChangedCosts = () => inline.invalidate()
-  writer.onExecute = () => inline.onExecute()
   let isOpen = true
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {

@@ -34,20 +34,3 @@ it.each([2, 100, 4000])("scans of %d ms take a twentieth of the time", (scanMill
 it("scans that time out take a twentieth of the time", () => {
   assert.closeTo(shareOfChecks(30_000, failed), 0.05, 0.005)
 })
-
-it.each([[1000, 1250], [60_000, 5000]])("a burst of transactions for %d ms delays a check until %d ms", (end, at) => {
-  let now = 0
-  const checks: Array<number> = []
-  const inline = new InlineReads({
-    connection: { close: () => {}, forget: () => {}, isOpen: false, run: () => undefined },
-    health: { isConfirmed: () => true },
-    judge: () => Effect.as(Effect.sync(() => checks.push(now)), failed),
-    fork: Effect.runSync,
-    now: () => now
-  })
-  for (; now < 6000; now += 10) {
-    if (now <= end) inline.onExecute()
-    inline.observe({ sql: "SELECT 1", params: [], form: "raw", bigints: false, at: 0, seed: "" }, { rows: [] })
-  }
-  assert.deepStrictEqual(checks, [at])
-})
