@@ -18,7 +18,6 @@ import * as Wrap from "./wrap.ts"
 
 const maxFileLines = 600
 const maxFunctionLines = 70
-const maxReadmeLines = 150
 
 /** File and folder names that do not describe their contents. */
 const genericNames = ["utils", "util", "common", "helpers", "helper", "types", "misc"]
@@ -54,7 +53,6 @@ export const tidy = (sources: Sources): ReadonlyArray<Violation> => {
     ...nondeterministicUnitTests(modules),
     ...unreferencedRules(sources),
     ...guideViolations(sources),
-    ...longReadmes(sources),
     ...platformIndexImports(sources),
     ...retiredWordsInMarkdown(sources)
   ]
@@ -217,15 +215,6 @@ const unreferencedRules = (sources: Sources): ReadonlyArray<Violation> => {
     .filter(([rule, file]) => sources.has(file) && !new RegExp(`\\b${rule}\\b`).test(step))
     .map(([rule, file]) => ({ file, line: 1, message: `Step.ts does not reference ${rule}` }))
 }
-
-const longReadmes = (sources: Sources): ReadonlyArray<Violation> =>
-  [...sources]
-    .filter(([file, text]) => basename(file) === "README.md" && countLines(text) > maxReadmeLines)
-    .map(([file, text]) => ({
-      file,
-      line: maxReadmeLines + 1,
-      message: `the README has ${countLines(text)} lines (maximum ${maxReadmeLines})`
-    }))
 
 /** An import of values from the platform's index, in a module, a Markdown page or a JSDoc example. */
 const platformIndex = /^[ *]*(?:import|export) (?!type )[\w\s{},*]*"@effect\/platform-node"/gm

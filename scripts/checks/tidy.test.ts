@@ -1,7 +1,6 @@
 /** Tests the project-specific lint checks. */
 import { assert, describe, it } from "@effect/vitest"
 import { tidy } from "../tidy.ts"
-import { taskPages } from "./guideRules.ts"
 
 const violations = (files: Readonly<Record<string, string>>): ReadonlyArray<string> =>
   tidy(new Map(Object.entries(files))).map(({ file, line, message }) => `${file}:${line}: ${message}`)
@@ -19,17 +18,17 @@ describe("tidy", () => {
     )
   })
 
-  it("rejects files, functions and READMEs that are too long", () => {
+  it("rejects source files and functions that are too long, but no page", () => {
     assert.deepStrictEqual(
       violations({
         "packages/storage/src/FileStorage.ts": lines(601),
         [log]: `// §3.5\nexport const long = () => {${lines(70)}}\nexport const short = () => {${lines(69)}}`,
-        "README.md": lines(151)
+        "README.md": lines(1000),
+        "docs/guide/new.md": "word\n".repeat(10_000)
       }),
       [
         "packages/storage/src/FileStorage.ts:1: the file has 601 lines (maximum 600)",
-        `${log}:2: the function has 71 lines (maximum 70)`,
-        "README.md:151: the README has 151 lines (maximum 150)"
+        `${log}:2: the function has 71 lines (maximum 70)`
       ]
     )
   })
@@ -71,27 +70,10 @@ describe("tidy", () => {
     )
   })
 
-  it("rejects a task page that exceeds its word budget, and a page that is not listed", () => {
-    const { reads = 0, watching = 0 } = taskPages
-    assert.deepStrictEqual(
-      violations({
-        "docs/guide/reads.md": "word\n".repeat(reads + 1),
-        "docs/guide/watching.md": "word ".repeat(watching),
-        "docs/guide/limits.md": "word ".repeat(10_000),
-        "docs/guide/new.md": ""
-      }),
-      [
-        `docs/guide/reads.md:1: the page has ${reads + 1} words (maximum ${reads})`,
-        "docs/guide/new.md:1: list the page as a task or reference page in scripts/checks/guideRules.ts"
-      ]
-    )
-  })
-
-  it("rejects fourth-level headings and unnumbered versions in the prose of task pages", () => {
-    const text = "```sh\n#### an older version\n```\n### 0.4.0 or earlier\n#### Deep\nOlder\nreleases differ."
-    assert.deepStrictEqual(violations({ "docs/guide/sql.md": text, "docs/guide/limits.md": text }), [
-      "docs/guide/sql.md:5: a task page has at most three heading levels",
-      "docs/guide/sql.md:6: give the version's number, or move this to the changelog"
+  it("rejects fourth-level headings in the prose of guide pages", () => {
+    const text = "```sh\n#### a comment\n```\n### Shallow\n#### Deep"
+    assert.deepStrictEqual(violations({ "docs/guide/sql.md": text, "CHANGELOG.md": text }), [
+      "docs/guide/sql.md:5: a guide page has at most three heading levels"
     ])
   })
 
