@@ -1,5 +1,5 @@
 /**
- * Follows `docs/guide/sql-operations.md` with the CLI, against three processes that take writes the whole time. The
+ * Follows the guide's SQL procedures with the CLI, against three processes that take writes the whole time. The
  * steps share one cluster, because each starts from the files that the previous one left.
  */
 import * as Sql from "@effect-raft/sql"
