@@ -1,20 +1,18 @@
 /**
- * Generates the API reference as Markdown in `docs/api`. Fails if a public export has no description. With `--check`,
+ * Generates the API reference as Markdown in `docs/api`. Fails if an export in it has no description. With `--check`,
  * it writes nothing.
  */
-import { globSync } from "node:fs"
-import { Application, OptionDefaults, type TypeDocOptions } from "typedoc"
+import { writeFileSync } from "node:fs"
+import { Application, Comment, normalizePath, OptionDefaults, type TypeDocOptions } from "typedoc"
 import type { PluginOptions } from "typedoc-plugin-markdown"
+import { publicModules, shown } from "./apiModules.ts"
+import { apiIndex } from "./apiNavigation.ts"
 import * as ApiOrder from "./apiOrder.ts"
 import * as EffectConventions from "./effectConventions.ts"
 
 const options: TypeDocOptions & PluginOptions = {
   name: "API reference",
-  entryPoints: globSync([
-    "../packages/*/src/[A-Z]*.ts",
-    "../packages/{sql,stores}/src/index.ts",
-    "../packages/raft/src/engine/index.ts"
-  ]),
+  entryPoints: [...publicModules()].flatMap(([module, file]) => shown.includes(module) ? [normalizePath(file)] : []),
   tsconfig: "tsconfig.api.json",
   plugin: ["typedoc-plugin-markdown"],
   out: "../docs/api",
@@ -50,7 +48,11 @@ EffectConventions.install(application)
 ApiOrder.install(application)
 const project = await application.convert()
 if (project === undefined) throw new Error("TypeDoc could not read the packages")
-if (!process.argv.includes("--check")) await application.generateOutputs(project)
+if (!process.argv.includes("--check")) {
+  await application.generateOutputs(project)
+  const index = apiIndex((module) => Comment.combineDisplayParts(project.getChildByName([module])?.comment?.summary))
+  writeFileSync("../docs/api/index.md", index)
+}
 
 const undocumented = EffectConventions.undocumented(project)
 for (const name of undocumented) console.error(`${name} has no description`)

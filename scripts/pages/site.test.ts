@@ -1,6 +1,11 @@
-/** Tests the check of the built site's links. */
+/** Tests the API reference's lists of modules, and the check of the built site's links. */
 import { assert, it } from "@effect/vitest"
+import { omitted, publicModules, shown } from "../../site/apiModules.ts"
 import { deadLinks } from "../../site/deadLinks.ts"
+
+it("every public module is in exactly one list of site/apiModules.ts", () => {
+  assert.deepStrictEqual([...shown, ...omitted].toSorted(), [...publicModules().keys()].toSorted())
+})
 
 const deadOf = (...links: ReadonlyArray<string>): ReadonlyArray<string> =>
   deadLinks(

@@ -1,8 +1,9 @@
 /** The documentation site: the pages in `docs`, with local search. */
-import { globSync, readFileSync } from "node:fs"
+import { readFileSync } from "node:fs"
 import { posix } from "node:path"
 import { fileURLToPath } from "node:url"
 import { type DefaultTheme, defineConfig, type MarkdownRenderer } from "vitepress"
+import { apiSidebar } from "../apiNavigation.ts"
 import { baseOf, pageOf, targetOf } from "../links.ts"
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
@@ -16,24 +17,6 @@ const guideSidebar = (): Array<DefaultTheme.SidebarItem> =>
       link: new URL(page, "file:///guide/").pathname
     }))
   }))
-
-/** One section per package, the core first. */
-const apiSidebar = (): Array<DefaultTheme.SidebarItem> => {
-  const pages = globSync("**/*.md", { cwd: pathOf("../../docs/api") })
-    .map((page) => page.replaceAll("\\", "/"))
-    .filter((page) => !/namespaces|^index/.test(page))
-    .sort()
-  return [...Map.groupBy(pages, (page) => /^(@[\w-]+\/)?[\w-]+/.exec(page)?.[0] ?? page)]
-    .map(([text, modules]) => ({
-      text,
-      collapsed: text !== "effect-raft",
-      items: modules.map((page) => ({
-        text: page.replace(/^.*\/(?!index)|(\/index)?\.md$/g, ""),
-        link: `/api/${page}`
-      }))
-    }))
-    .sort((a, b) => Number(a.collapsed) - Number(b.collapsed))
-}
 
 /** Points links at the pages that show their files, and images at the files themselves. */
 const rewriteLinks = (markdown: MarkdownRenderer): void => {
