@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { pages } from "../reference.ts"
 import { rowsOf } from "../reference/settings.ts"
-import { fill } from "../reference/tables.ts"
+import { fill, misplaced } from "../reference/tables.ts"
 
 it.live("the tables of settings, commands and metrics are up to date", () =>
   Effect.map(pages, (all) => {
@@ -27,9 +27,18 @@ it("a setting has its first paragraph and its default, unless it is deprecated",
   assert.throws(() => rowsOf("interface Options { /** A. */ a: 1; b: 2 }", "Options"), "Options.b has no JSDoc")
 })
 
-it("replaces only the marked table, and rejects a missing marker or table", () => {
+it("replaces only the marked table, and rejects a marker without a table", () => {
   const page = (table: string) => `<!--generated:a-->\n\n${table}\n| other |\n`
   assert.strictEqual(fill(page("| old |\n"), { a: [["h"], ["x|y"]] }), page("| h |\n| --- |\n| x\\|y |\n"))
-  assert.throws(() => fill("", { a: [["h"]] }), "no marker for a")
   assert.throws(() => fill(page(""), {}), "no table named a")
+})
+
+it("reports a table unless it has exactly one marker in all pages", () => {
+  const marked = (...names: ReadonlyArray<string>) => names.map((name) => `<!--generated:${name}-->\n`).join("\n")
+  const texts = new Map([["x.md", marked("a", "b")], ["y.md", marked("b", "c", "c")]])
+  assert.deepStrictEqual(misplaced(texts, { a: [["h"]], b: [["h"]], c: [["h"]], d: [["h"]] }), [
+    "b has several markers: x.md, y.md",
+    "c has several markers: y.md, y.md",
+    "no page has a marker for d"
+  ])
 })

@@ -48,13 +48,18 @@ const rowsBelow = (path: ReadonlyArray<string>, parent: HelpDoc.HelpDoc): Effect
     return rows
   })
 
+const isForSql = ([usage = ""]: Row): boolean => /^`(sql|compare)\b/.test(usage)
+
 export const commandTables: Effect.Effect<Tables> = Effect.gen(function*() {
   const shared = (yield* helpOf(["status"])).flags.filter(({ name }) => connectionFlags.includes(name))
+  const header = ["command", "purpose", "flags"]
+  const rows = yield* rowsBelow([], yield* helpOf([]))
   return {
     connection: [
       ["flag", "value", "meaning"],
       ...shared.map((flag) => [flagOf(flag), `\`${flag.type}\``, Option.getOrThrow(flag.description)])
     ],
-    commands: [["command", "purpose", "flags"], ...yield* rowsBelow([], yield* helpOf([]))]
+    commands: [header, ...rows.filter((row) => !isForSql(row))],
+    sqlCommands: [header, ...rows.filter(isForSql)]
   } as const
 })

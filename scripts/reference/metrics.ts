@@ -24,10 +24,19 @@ export const metricTables = Effect.map(printed, (text): Tables => {
     // The description of a deprecated name ends with its replacement.
     .filter(({ help }) => !/ Use \w+$/.test(help))
     .toSorted((a, b) => a.name < b.name ? -1 : 1)
+    .map(({ help, labels, name, type = "" }) => ({
+      cell: `\`${name}\`${labels && ` with ${labels}`}`,
+      help,
+      type,
+      isForSql: name.startsWith("sql_")
+    }))
   const table = (kind: string): Tables[string] => [
     [kind, "meaning"],
-    ...metrics.filter(({ type }) => type === kind)
-      .map(({ help, labels, name }) => [`\`${name}\`${labels && ` with ${labels}`}`, help])
+    ...metrics.filter(({ isForSql, type }) => type === kind && !isForSql).map(({ cell, help }) => [cell, help])
   ]
-  return { gauges: table("gauge"), counters: table("counter"), histograms: table("histogram") }
+  const sqlMetrics: Tables[string] = [
+    ["metric", "type", "meaning"],
+    ...metrics.filter(({ isForSql }) => isForSql).map(({ cell, help, type }) => [cell, type, help])
+  ]
+  return { gauges: table("gauge"), counters: table("counter"), histograms: table("histogram"), sqlMetrics }
 }).pipe(Effect.scoped, Effect.provide([TestClock.layer(), Logger.layer([])]))

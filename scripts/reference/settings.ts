@@ -36,6 +36,9 @@ export const rowsOf = (source: string, type: string, prefix = ""): ReadonlyArray
 const read = (module: string, type = "Options", prefix = "") =>
   rowsOf(readFileSync(new URL(`../../packages/${module}.ts`, import.meta.url), "utf8"), type, prefix)
 
+const without = (names: ReadonlyArray<string>, rows: ReadonlyArray<Row>): ReadonlyArray<Row> =>
+  rows.filter(([cell]) => !names.some((name) => cell === `\`${name}\``))
+
 const sectionOf = ([name = ""]: Row): string => {
   if (/Timeout|Interval|Delay|Stall|Drift/.test(name)) return "timeouts"
   if (/Request|Command|Outstanding|Applying/.test(name)) return "requests"
@@ -43,16 +46,28 @@ const sectionOf = ([name = ""]: Row): string => {
   return /Replay|Level|Format/.test(name) ? "upgrades" : "replication"
 }
 
+const workTables = () => {
+  const work = read("raft/src/internal/work/handler", "WorkOptions")
+  const locks = read("raft/src/Locks")
+  return {
+    locks,
+    queueWorker: [...read("raft/src/QueueWorker"), ...work],
+    outbox: [...read("raft/src/Outbox", "Definition"), ...read("raft/src/Outbox"), ...locks, ...work],
+    cron: [...read("raft/src/ReplicatedCron"), ...work],
+    stores: read("stores/src/internal/options"),
+    sqlQueue: [...read("sql/src/internal/client/queue/queueStore"), ...read("sql/src/SqlQueue")]
+  }
+}
+
 export const settingTables = (): Tables => {
-  const setByNode = ["`countsReadRequests`", "`dropsFirstEntry`"]
-  const engine = read("raft/src/engine/data/Settings", "Settings").filter(([name]) =>
-    !setByNode.some((each) => each === name)
-  )
+  const setByNode = ["countsReadRequests", "dropsFirstEntry"]
+  const engine = without(setByNode, read("raft/src/engine/data/Settings", "Settings"))
   const config = [...engine, ...read("raft/src/RaftConfig")]
   const node = [
     ...read("node/src/internal/settings"),
     ...read("node/src/internal/settings", "Layers"),
-    ...read("node/src/RaftNode", "StartOptions")
+    ...read("node/src/RaftNode", "StartOptions"),
+    ...without(["bootstrap", "forwards"], read("raft/src/Raft"))
   ]
   const clients = "raft/src/internal/hosting/clientLayers"
   const sqlInternals = [
@@ -63,7 +78,8 @@ export const settingTables = (): Tables => {
   ]
   const tables: Readonly<Record<string, ReadonlyArray<Row>>> = {
     ...Arr.groupBy(config, sectionOf),
-    node: [...node, ...read("raft/src/Raft").filter(([name]) => !node.some(([own]) => own === name))],
+    ...workTables(),
+    node: Arr.dedupeWith(node, ([a], [b]) => a === b),
     files: read("storage/src/FileStorage"),
     sqlite: read("storage/src/SqliteStorage"),
     tcp: [
@@ -75,14 +91,12 @@ export const settingTables = (): Tables => {
     operator: read("raft/src/Operator"),
     routes: [
       ...read("transport/src/ClientRoute", "Options", "ClientRoute: "),
-      ...read("transport/src/WatchRoute", "Options", "WatchRoute: "),
-      ...read("sql/src/internal/member/remote/route", "Options", "Sql.route: ")
+      ...read("transport/src/WatchRoute", "Options", "WatchRoute: ")
     ],
-    locks: read("raft/src/Locks"),
-    stores: read("stores/src/internal/options"),
     sql: [
       ...read("sql/src/index", "ServiceOptions"),
-      ...sqlInternals.flatMap((name) => read(`sql/src/internal/${name}`))
+      ...sqlInternals.flatMap((name) => read(`sql/src/internal/${name}`)),
+      ...read("sql/src/internal/member/remote/route", "Options", "Sql.route: ")
     ]
   }
   return Record.map(tables, (rows) => [["option", "default", "meaning"], ...rows] as const)

@@ -1,4 +1,4 @@
-/** Writes generated tables into a Markdown page. */
+/** Writes generated tables into Markdown pages. */
 
 export type Row = ReadonlyArray<string>
 
@@ -7,16 +7,25 @@ export type Tables = Readonly<Record<string, readonly [header: Row, ...rows: Arr
 
 const line = (row: Row): string => `| ${row.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |\n`
 
-/** Replaces the table after each marker. Throws unless the markers and the tables match, so that none is left out. */
-export const fill = (page: string, tables: Tables): string => {
-  const unplaced = new Set(Object.keys(tables))
-  const filled = page.replaceAll(/^<!--generated:(\S+)-->\n(?:\n(?:\|.*\n)+)?/gm, (_, name: string) => {
+const markedTable = /^<!--generated:(\S+)-->\n(?:\n(?:\|.*\n)+)?/gm
+
+/** Replaces the table after each marker. */
+export const fill = (page: string, tables: Tables): string =>
+  page.replaceAll(markedTable, (_, name: string) => {
     const table = tables[name]
     if (table === undefined) throw new Error(`there is no table named ${name}`)
-    unplaced.delete(name)
     const [header, ...rows] = table
     return `<!--generated:${name}-->\n\n${[header, header.map(() => "---"), ...rows].map(line).join("")}`
   })
-  if (unplaced.size > 0) throw new Error(`the page has no marker for ${[...unplaced].join(", ")}`)
-  return filled
+
+/** Describes each table that does not have exactly one marker. `pages` maps file names to their text. */
+export const misplaced = (pages: ReadonlyMap<string, string>, tables: Tables): ReadonlyArray<string> => {
+  const markers = [...pages].flatMap(([file, text]) =>
+    [...text.matchAll(markedTable)].map(([, name]) => ({ file, name }))
+  )
+  return Object.keys(tables).flatMap((table) => {
+    const files = markers.filter(({ name }) => name === table).map(({ file }) => file)
+    if (files.length === 0) return [`no page has a marker for ${table}`]
+    return files.length > 1 ? [`${table} has several markers: ${files.join(", ")}`] : []
+  })
 }

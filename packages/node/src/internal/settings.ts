@@ -13,10 +13,14 @@ import * as Network from "./network.ts"
 import * as SoleMember from "./soleMember.ts"
 
 export interface Options extends Pick<Raft.Options, "cluster" | "attributes" | "allowsRemoteChanges"> {
-  /** The data directory (`RAFT_DIRECTORY`), with the log in `raft` and the SQL database in `app.db`. */
+  /**
+   * The data directory (`RAFT_DIRECTORY`).
+   *
+   * It has the log in `raft`, and the SQL database in `app.db`.
+   */
   readonly directory: string | Config.Config<string>
   /**
-   * The node ID (`RAFT_ID`), required beyond loopback. Without it, a new node creates a single-node cluster as `n1`.
+   * The node ID (`RAFT_ID`), required beyond loopback. Without it, a new node runs as the sole node `n1`.
    */
   readonly id?: string | undefined
   /** The initial members (`RAFT_MEMBERS`). A new node with an `id` but no members waits to be added. */
@@ -37,6 +41,7 @@ export interface Layers<TransportE = never, TransportR = never, StorageE = never
   readonly transport?: Layer.Layer<Transport, TransportE, TransportR> | undefined
   /**
    * Replaces `FileStorage`. A function receives the data directory, so that `RAFT_DIRECTORY` applies to the log too.
+   *
    * The SQL database stays in that directory, except with `MemoryStorage.layer`.
    */
   readonly storage?:
