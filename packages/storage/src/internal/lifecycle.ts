@@ -64,8 +64,8 @@ class InFlightCalls {
   })
 }
 
-/** The storages open in this process. Global because locks are per process; used only for error messages. */
-const openPaths = PackageCopies.stateOf(globalThis, "openStorages", () => new Set<string>())
+/** The storages open in this process. Global because locks are per process. */
+export const openPaths = PackageCopies.stateOf(globalThis, "openStorages", () => new Set<string>())
 
 /** Sets `isOwn` on a `Locked` error if this process holds the lock. */
 const withHolder = (path: string, error: StorageError): StorageError =>

@@ -3,6 +3,7 @@ import * as Result from "effect/Result"
 import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { isLocked, realPathOf } from "../disk/lockFile.ts"
+import { openPaths } from "../lifecycle.ts"
 import { lockOf } from "../sqlite/databaseFiles.ts"
 import * as MetadataRows from "../sqlite/metadataRows.ts"
 import { ReadOnlyView } from "../sqlite/readOnlyView.ts"
@@ -58,14 +59,15 @@ const ownerOf = (path: string) =>
     }
   })
 
-/** Never reads an open database as a plain file: closing that descriptor would release this process's locks on it. */
+/**
+ * Opens only a log with SQLite, which may create files beside a database. A log that this process has open is never
+ * read as a plain file, because closing that descriptor would release its locks.
+ */
 const databaseAt = (path: string, isThorough: boolean): Log | undefined => {
   const stats = statSync(path)
   if (!stats.isFile() || stats.size === 0 || path.endsWith("-shm")) return undefined
-  if (isLocked(lockOf(path))) {
-    const owner = isThorough ? ownerOf(path) : undefined
-    return owner === undefined ? undefined : { storage: "SqliteStorage", path, owner }
-  }
+  if (!isThorough && isLocked(lockOf(path))) return undefined
+  if (openPaths.has(path)) return { storage: "SqliteStorage", path, owner: ownerOf(path) }
   if (!existsSync(lockOf(path)) && (!isThorough || existsSync(`${path}-shm`))) return undefined
   const head = headOf(path, Tables.applicationIdOffset + 4)
   const isLog = head.toString("latin1").startsWith("SQLite format 3") &&
