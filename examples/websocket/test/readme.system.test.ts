@@ -35,7 +35,7 @@ const commandsIn = (directory: string, ports: ReadonlyArray<number>) => {
     (port) => `${ports[Number(port) - 3001]}`
   )
   const lines = [...readme.matchAll(/^```sh\n(.*?)\n```$/gms)].flatMap(([, block = ""]) => block.split("\n"))
-  const variables = lines.filter((line) => !line.includes("node src"))
+  const variables = lines.filter((line) => line.includes("=") && !line.includes("node src"))
   return (text: string) => {
     const line = lines.find((each) => each.includes(text)) ?? assert.fail(`the README has no command with ${text}`)
     const command = line.replace(/ &$/, "").replace("node src", `"${process.execPath}" "${example}"/src`)
