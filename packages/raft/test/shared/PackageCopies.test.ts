@@ -1,7 +1,8 @@
 import { RaftNode } from "@effect-raft/node"
 import * as RunningClock from "@effect-raft/testing/RunningClock"
-import { assert, it } from "@effect/vitest"
+import { assert, it, vi } from "@effect/vitest"
 import { Cron, Deferred, Effect, Equal, Exit, Layer, Option, Random, Schema, Scope } from "effect"
+import { EventEmitter } from "node:events"
 import { secondCopy } from "../../../../test/fixtures/secondCopy.ts"
 import * as One from "../../src/index.ts"
 import * as ProcessSignals from "../../src/internal/hosting/processSignals.ts"
@@ -54,14 +55,20 @@ it.effect("two copies cannot run different cron jobs with one name", () =>
 it.effect("the nodes of two copies share one SIGHUP listener until the last node stops", () =>
   Effect.gen(function*() {
     const other = secondCopy<typeof ProcessSignals>("raft/src/internal/hosting/processSignals.ts")
-    const [before, first, second] = [process.listenerCount("SIGHUP"), yield* Scope.make(), yield* Scope.make()]
+    const [host, first, second] = [new EventEmitter(), yield* Scope.make(), yield* Scope.make()]
+    // The real process also counts the nodes that other test files have killed.
+    vi.stubGlobal(
+      "process",
+      Object.create(process, { on: { value: host.on.bind(host) }, off: { value: host.off.bind(host) } })
+    )
+    yield* Effect.addFinalizer(() => Effect.sync(() => vi.unstubAllGlobals()))
     const steps = [
       Scope.provide(ProcessSignals.install, first),
       Scope.provide(other.install, second),
       Scope.close(first, Exit.void),
       Scope.close(second, Exit.void)
     ]
-    const added = yield* Effect.forEach(steps, Effect.map(() => process.listenerCount("SIGHUP") - before))
+    const added = yield* Effect.forEach(steps, Effect.map(() => host.listenerCount("SIGHUP")))
     assert.deepStrictEqual(added, [1, 1, 1, 0])
   }))
 

@@ -63,7 +63,7 @@ const unlessPaused = <A, E, R>(
   const paused = Effect.flatMap(group.isPaused.await, () => worker.isBusy() ? Effect.never : Effect.succeedNone)
   return Effect.flatMap(
     group.mayStart.whenOpen(Effect.raceFirst(Effect.asSome(take), paused)),
-    Option.match({ onSome: Effect.succeed, onNone: () => unlessPaused(group, worker, take) })
+    (taken: Option.Option<A>) => Option.isSome(taken) ? Effect.succeed(taken.value) : unlessPaused(group, worker, take)
   )
 }
 
