@@ -19,6 +19,7 @@ import * as Btree from "./internal/sortedMap/btree.ts"
 import type * as KeyOrder from "./internal/sortedMap/keyOrder.ts"
 import type { SortedMap } from "./internal/sortedMap/sortedMap.ts"
 import * as Sorted from "./internal/sortedMap/sortedMap.ts"
+import { Table } from "./internal/sortedMap/table.ts"
 
 /**
  * A map key: a number, string, boolean, `bigint`, or an array of keys. Strings are compared by UTF-16 code unit, as
@@ -203,7 +204,8 @@ export const set: {
   <K extends Key, V>(self: SortedMap<K, V>, key: K, value: V): SortedMap<K, V>
 } = dual(
   3,
-  <K extends Key, V>(self: SortedMap<K, V>, key: K, value: V): SortedMap<K, V> => self.with(key, value)
+  <K extends Key, V>(self: SortedMap<K, V>, key: K, value: V): SortedMap<K, V> =>
+    self instanceof Table ? self.with(key, value) : withRoot(self, Btree.set(self.root, key, value))
 )
 
 /**
@@ -217,5 +219,9 @@ export const remove: {
   <K extends Key, V>(self: SortedMap<K, V>, key: K): SortedMap<K, V>
 } = dual(
   2,
-  <K extends Key, V>(self: SortedMap<K, V>, key: K): SortedMap<K, V> => self.without(key)
+  <K extends Key, V>(self: SortedMap<K, V>, key: K): SortedMap<K, V> =>
+    self instanceof Table ? self.without(key) : withRoot(self, Btree.remove(self.root, key))
 )
+
+const withRoot = <K extends Key, V>(self: SortedMap<K, V>, root: Btree.Node<K, V>): SortedMap<K, V> =>
+  root === self.root ? self : new Sorted.SortedMap(root)

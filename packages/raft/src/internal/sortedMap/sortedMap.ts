@@ -43,22 +43,6 @@ export class SortedMap<K extends Key, out V> extends Pipeable.Class
     return this.root.size
   }
 
-  /**
-   * A `Table` overrides this and `without`, to update its indexes.
-   *
-   * @internal
-   */
-  with(key: K, value: V): SortedMap<K, V> {
-    const root = Btree.set(this.root, key, value)
-    return root === this.root ? this : new SortedMap(root)
-  }
-
-  /** @internal */
-  without(key: K): SortedMap<K, V> {
-    const root = Btree.remove(this.root, key)
-    return root === this.root ? this : new SortedMap(root)
-  }
-
   [Symbol.iterator](): IterableIterator<[K, V]> {
     return within(this, {})
   }

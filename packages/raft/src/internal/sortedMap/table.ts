@@ -60,13 +60,13 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   }
 
   /** @internal */
-  override with(key: K, row: V): Table<K, V, I, U> {
+  with(key: K, row: V): Table<K, V, I, U> {
     // The index functions run even before the first use, so that they throw at the same call on every member.
     return this.#update(Btree.set(this.root, key, row), key, this.indexes.map((index) => positionOf(index, key, row)))
   }
 
   /** @internal */
-  override without(key: K): Table<K, V, I, U> {
+  without(key: K): Table<K, V, I, U> {
     return this.#update(Btree.remove(this.root, key), key, [])
   }
 
