@@ -262,7 +262,7 @@ export class StateGuard implements Facts {
     this.halt = halt
     this.options.machine.markDiverged()
     this.block(`continue after entry ${this.applier.lastApplied()}`, reason)
-    this.check.rejectWaiters()
+    this.check.waiters.rejectAll()
   }
 
   /** Saves a tied state if a rebuild or a fetch is about to replace it. */

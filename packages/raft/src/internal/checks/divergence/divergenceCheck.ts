@@ -23,6 +23,7 @@ import type { ComparedMachines } from "../../machine/partSet.ts"
 import { membersOf, silenceTimeout } from "../../machine/stateHolders.ts"
 import { WorkMeter } from "../../primitives/timeBudget.ts"
 import type { ReplayCheck } from "../replay/replayCheck.ts"
+import { AgreementWaiters } from "./agreementWaiters.ts"
 import { CheckSchedule, maxInterval, responseTimeout, urgentTimeout } from "./checkSchedule.ts"
 import { CopyMarks, type Options as MarkOptions } from "./copyMarks.ts"
 import { Disputes } from "./disputes.ts"
@@ -79,13 +80,6 @@ interface Captured {
   readonly meter: WorkMeter
 }
 
-/** A caller of `awaitAgreement`. It waits until this node's hash matches a quorum's, at or after `index`. */
-interface Waiter {
-  readonly index: Index
-  readonly machine: string
-  readonly resume: (isAgreed: boolean) => void
-}
-
 export class DivergenceCheck {
   private readonly options: Options
   private readonly wakeup = Latch.makeUnsafe()
@@ -107,7 +101,7 @@ export class DivergenceCheck {
   private readonly startupBackoff = new Backoff(startupBackoffLimits)
   /** Counts the calls of `dropHashes`. Each call invalidates any hash in progress. */
   private generation = 0
-  private readonly waiters = new Set<Waiter>()
+  readonly waiters = new AgreementWaiters()
   /** When this node next requests an urgent check for its waiters. */
   private nextUrgentAt = 0
   /** The index of the last divergence, and the index at which an alarm was last resolved. */
@@ -251,12 +245,9 @@ export class DivergenceCheck {
 
   /** Waits until this node's state matches a quorum's, at or after `index`; see `RepairControl`. */
   awaitAgreement(index: Index, machine = sole): Effect.Effect<boolean> {
-    return Effect.callback((resume) => {
-      const waiter: Waiter = { index, machine, resume: (isAgreed) => resume(Effect.succeed(isAgreed)) }
-      this.waiters.add(waiter)
+    return this.waiters.wait(index, machine, () => {
       this.nextUrgentAt = 0
       this.wakeup.openUnsafe()
-      return Effect.sync(() => void this.waiters.delete(waiter))
     })
   }
 
@@ -280,13 +271,6 @@ export class DivergenceCheck {
     this.generation++
     this.progress.own = undefined
     this.captured = undefined
-  }
-
-  /** Must be called when this node's state has diverged. */
-  rejectWaiters(): void {
-    const waiters = [...this.waiters]
-    this.waiters.clear()
-    for (const { resume } of waiters) resume(false)
   }
 
   readonly run: Effect.Effect<never> = Effect.suspend(() => {
@@ -344,14 +328,9 @@ export class DivergenceCheck {
 
   /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next urgent request. */
   private serveWaiters(): number {
-    if (this.waiters.size === 0) return never
     const { id, membership } = this.options
-    const isAgreed = ({ index, machine }: Waiter) => index <= this.hashes.lastAgreement([machine], [id], membership())
-    for (const waiter of [...this.waiters].filter(isAgreed)) {
-      this.waiters.delete(waiter)
-      waiter.resume(true)
-    }
-    return this.waiters.size === 0 ? never : this.requestUrgently()
+    this.waiters.resumeAgreed((machine) => this.hashes.lastAgreement([machine], [id], membership()))
+    return this.waiters.isEmpty ? never : this.requestUrgently()
   }
 
   /** Under write load, the next scheduled check may be minutes away. Returns the milliseconds until a retry. */
