@@ -21,6 +21,7 @@ import * as Iterable from "effect/Iterable"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
+import { withoutPauses } from "./internal/primitives/withoutPauses.ts"
 import * as BulkLoad from "./internal/sortedMap/bulkLoad.ts"
 import type { Key } from "./internal/sortedMap/keyOrder.ts"
 import type { Constraint, KeySchema } from "./internal/sortedMap/sortedMap.ts"
@@ -206,7 +207,7 @@ export const fromIterable = <K extends Key, V, I, U>(
   const rows = [...entries]
   // A row for which an index function throws must fail this call, and not a later restore.
   for (const [key, row] of rows) for (const index of indexes) TableIndex.positionOf(index, key, row)
-  return new Table(BulkLoad.withoutPauses(BulkLoad.load<K, V>(rows)), indexes)
+  return new Table(withoutPauses(BulkLoad.load<K, V>(rows)), indexes)
 }
 
 /**

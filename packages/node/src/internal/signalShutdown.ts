@@ -4,6 +4,7 @@
  * - If nothing else handles the signal, requests drain, the runtimes stop, and the signal then ends the process.
  * - Otherwise the other handler is in charge. On request, its call of `process.exit` waits for the runtimes.
  */
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import { constants } from "node:os"
@@ -108,10 +109,6 @@ class SignalShutdown {
 const disposeOrLog = (dispose: Effect.Effect<void>): Promise<void> =>
   Effect.runPromise(Effect.catchCause(dispose, (cause) => Effect.logError("a runtime did not stop cleanly", cause)))
 
-const key = Symbol.for("@effect-raft/node/signalShutdown")
-
 /** The instance is kept on `process`, where every copy of this module finds it. */
-export const ofProcess = (): SignalShutdown => {
-  if (!Reflect.has(process, key)) Reflect.set(process, key, new SignalShutdown())
-  return Reflect.get(process, key)
-}
+export const ofProcess = (): SignalShutdown =>
+  PackageCopies.stateOf(process, "node/signalShutdown", () => new SignalShutdown())

@@ -10,10 +10,6 @@ export type Entry<K, V> = readonly [key: K, value: V]
 /** The number of entries between two pauses. */
 export const stepSize = 2048
 
-export const withoutPauses = <A>(steps: Steps<A>): A => {
-  for (let step = steps.next();; step = steps.next()) if (step.done === true) return step.value
-}
-
 /** Collects entries that arrive in ascending order. */
 class TreeBuilder<K, V> {
   private readonly full: Array<Node<K, V>> = []

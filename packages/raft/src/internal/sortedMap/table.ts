@@ -6,6 +6,7 @@
  */
 import type * as SchemaAST from "effect/SchemaAST"
 import * as PackageCopies from "../../shared/PackageCopies.ts"
+import { withoutPauses } from "../primitives/withoutPauses.ts"
 import * as Btree from "./btree.ts"
 import * as BulkLoad from "./bulkLoad.ts"
 import { type Key, membershipOf } from "./keyOrder.ts"
@@ -56,7 +57,7 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
 
   /** @internal */
   indexed(): Indexed<K> {
-    return this.#indexed ?? BulkLoad.withoutPauses(this.buildIndexes())
+    return this.#indexed ?? withoutPauses(this.buildIndexes())
   }
 
   /** @internal */

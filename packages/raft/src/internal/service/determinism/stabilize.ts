@@ -14,10 +14,6 @@ const maxRoundTrips = 16
 /** A computation that yields whenever other fibers may run. */
 export type Steps<A> = Generator<Uint8Array, A>
 
-export const runSync = <A>(steps: Steps<A>): A => {
-  for (let step = steps.next();; step = steps.next()) if (step.done === true) return step.value
-}
-
 /** Returns a state as a snapshot restores it. */
 export const restored = ({ encode, read }: StateCodec, state: unknown, conversion: Conversion): Steps<unknown> =>
   roundTrip(encode(state, conversion), (source) => read(source, conversion))

@@ -1,6 +1,7 @@
 /** Builds a collection from batches of decoded elements. */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
+import { withoutPauses } from "../../primitives/withoutPauses.ts"
 import * as BulkLoad from "../../sortedMap/bulkLoad.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
@@ -83,7 +84,7 @@ export const collect = ({ indexes, kind }: Target): Collection => {
 export const collectAll = (target: Target, elements: ReadonlyArray<unknown>): unknown => {
   const collection = collect(target)
   collection.add(elements)
-  return "end" in collection ? collection.end() : BulkLoad.withoutPauses(collection.finish())
+  return "end" in collection ? collection.end() : withoutPauses(collection.finish())
 }
 
 /** The number of elements in a collection that `collect` has built. */

@@ -18,9 +18,10 @@ export const sourcesOf = (services: ReadonlyArray<HostedService>): ReadonlyMap<s
   new Map(
     services.filter(({ described }) => isChecked(described.id)).flatMap((
       { described: { commands, id, state }, due, handlers, onDue }
-    ) =>
-      Object.entries(handlers).filter(([name]) => Object.hasOwn(commands, name))
+    ) => {
+      const indexSources = indexSourcesOf(state.ast)
+      return Object.entries(handlers).filter(([name]) => Object.hasOwn(commands, name))
         .concat(due === undefined ? [] : [["onDue", [due, onDue]]])
-        .map(([name, handler]) => [`${id}.${name}`, String(handler) + indexSourcesOf(state.ast)] as const)
-    )
+        .map(([name, handler]) => [`${id}.${name}`, String(handler) + indexSources] as const)
+    })
   )

@@ -9,6 +9,7 @@ import type { RelationalSchemaConfig, TablesRelationalConfig } from "drizzle-orm
 import { type SQLiteAsyncDialect, SQLiteSession, SQLiteTransaction } from "drizzle-orm/sqlite-core"
 import { SQLiteRaw } from "drizzle-orm/sqlite-core/query-builders/raw"
 import { type AsyncBatchRemoteCallback, type RemoteCallback, SQLiteRemoteSession } from "drizzle-orm/sqlite-proxy"
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql"
 import type { Services } from "../connection/promiseServices.ts"
@@ -34,9 +35,9 @@ interface Settings<Tables extends TablesRelationalConfig> {
 }
 
 /** A transaction carries its services, because `runEffect` may come from another copy of this package. */
-const servicesKey = Symbol.for("@effect-raft/sql/DrizzlePromise/services")
+const transactionServices = PackageCopies.attachment<Services>("sql/drizzleServices")
 
-export const servicesOf = (transaction: object): Services | undefined => Reflect.get(transaction, servicesKey)
+export const servicesOf = transactionServices.find
 
 class Transaction<Schema extends Record<string, unknown>, Tables extends TablesRelationalConfig>
   extends SQLiteTransaction<"async", RunResult, Schema, Tables>
@@ -89,7 +90,7 @@ export class Session<Schema extends Record<string, unknown>, Tables extends Tabl
     return this.#atomically(Effect.flatMap(Effect.context<SqlClient.SqlClient>(), (services) => {
       const session = new Session<Schema, Tables>(services, this.#settings)
       const transaction = new Transaction<Schema, Tables>("async", dialect, session, schema)
-      Object.defineProperty(transaction, servicesKey, { value: services })
+      transactionServices.attach(transaction, services)
       return Effect.promise(() => attempt(transaction))
     }))
   }
