@@ -42,6 +42,7 @@ const serveRoutes = Effect.fnUntraced(function*(server: Server) {
 
 /** The port opens before the node starts and closes after it has stopped. Without routes, it responds with 503. */
 const main = Effect.gen(function*() {
+  const id = yield* Environment.setting("RAFT_ID", Environment.text)
   const secret = yield* Environment.setting("APP_SECRET", Environment.secret)
   const host = yield* Config.withDefault(Environment.setting("APP_HOST", Environment.text), "127.0.0.1")
   const port = yield* Environment.setting("APP_PORT", Environment.port)
@@ -50,7 +51,7 @@ const main = Effect.gen(function*() {
   yield* Effect.addFinalizer(() => Effect.sync(() => server.closeAllConnections()))
 
   const node = RaftNode.layer([Visits.layer], {
-    directory: `.data/${port}`,
+    directory: `.data/${id}`,
     transport: WebSocketTransport.layer({ server, secret })
   })
   return yield* Layer.launch(Layer.provide(Layer.effectDiscard(serveRoutes(server)), node))

@@ -28,16 +28,17 @@ const shell = (script: string, cwd: string) =>
     ({ child, closed }) => Effect.andThen(Effect.sync(() => child.kill("SIGKILL")), Effect.promise(() => closed))
   )
 
-/** Returns a function that starts the README's command that contains `text`. */
+/** Returns a function that starts the README's command that contains `text`, with the variables set before `after`. */
 const commandsIn = (directory: string, ports: ReadonlyArray<number>) => {
   const readme = readFileSync(join(example, "README.md"), "utf8").replaceAll(
-    /\b300[1-4]\b/g,
+    /\b300[1-7]\b/g,
     (port) => `${ports[Number(port) - 3001]}`
   )
   const lines = [...readme.matchAll(/^```sh\n(.*?)\n```$/gms)].flatMap(([, block = ""]) => block.split("\n"))
-  const variables = lines.filter((line) => line.includes("=") && !line.includes("node src"))
-  return (text: string) => {
+  const isVariable = (line: string) => line.includes("=") && !line.includes("node src")
+  return (text: string, after = text) => {
     const line = lines.find((each) => each.includes(text)) ?? assert.fail(`the README has no command with ${text}`)
+    const variables = lines.slice(0, lines.findIndex((each) => each.includes(after))).filter(isVariable)
     const command = line.replace(/ &$/, "").replace("node src", `"${process.execPath}" "${example}"/src`)
     return shell([...variables, `exec env ${command}`].join("\n"), directory)
   }
@@ -53,7 +54,7 @@ const visit = (port: number | undefined) =>
 
 it.live("starts a cluster, adds a member, shows the status, takes a backup, and hands over on SIGTERM", () =>
   Effect.gen(function*() {
-    const [directory, ports] = [yield* temporaryDirectory, yield* freePorts(4)]
+    const [directory, ports] = [yield* temporaryDirectory, yield* freePorts(7)]
     const start = commandsIn(directory, ports)
     const run = (name: string) => Effect.flatMap(start(`admin.ts ${name}`), ({ succeeds }) => succeeds)
     const nodes = yield* Effect.forEach([1, 2, 3], (number) => start(`RAFT_ID=n${number}`))
@@ -78,4 +79,21 @@ it.live("starts a cluster, adds a member, shows the status, takes a backup, and 
     for (const { child } of nodes) child.kill("SIGTERM")
     const logs = yield* Effect.forEach(nodes, ({ succeeds }) => succeeds)
     assert.match(logs.join(""), new RegExp(`is the leader in term .*n${leader} (transferred|is shutting down)`))
+  }))
+
+it.live("keeps its data on new ports, and stores the new addresses", () =>
+  Effect.gen(function*() {
+    const [directory, ports] = [yield* temporaryDirectory, yield* freePorts(7)]
+    const start = commandsIn(directory, ports)
+    const before = yield* Effect.forEach([1, 2, 3], (number) => start(`RAFT_ID=n${number}`))
+    assert.deepStrictEqual(yield* Effect.forEach(ports.slice(0, 3), visit), [1, 2, 3])
+    for (const { child } of before) child.kill("SIGTERM")
+    yield* Effect.forEach(before, ({ succeeds }) => succeeds)
+
+    yield* Effect.forEach([1, 2, 3], (number) => start(`RAFT_ID=n${number} RAFT_MEMBERS=$moved`))
+    assert.deepStrictEqual(yield* Effect.forEach(ports.slice(4), visit), [4, 5, 6])
+    yield* (yield* start("admin.ts move")).succeeds
+
+    const status = yield* (yield* start("admin.ts status", "admin.ts move")).succeeds
+    for (const number of [1, 2, 3]) assert.include(status, `n${number} 127.0.0.1:${ports[number + 3]} voter`)
   }))
