@@ -49,7 +49,7 @@ it.effect.each(isComplete ? drawn : sample)(
 )
 
 /** Every other seed makes the edit that a cluster must stop. */
-const slow = Seeds.several(8, 80).map((seed) => {
+const slow = Seeds.keeping([6], Seeds.several(8, 80)).map((seed) => {
   const names = Object.keys(edits)
   const name = seed % 2 === 0 ? "change a handler without a `version`" : names[seed % names.length]!
   return { seed, name, hashMillis: [3000, 20_000, 120_000][seed % 3]! }

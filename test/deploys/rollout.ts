@@ -66,7 +66,7 @@ class Deployment {
   readonly options: Options
   cluster!: TestCluster.ScenarioCluster<SqlClient.SqlClient>
   isIdle = false
-  /** Whether a sole node was killed, and an edit has met its unsaved commands. The limits page lists that case. */
+  /** Whether a sole node was killed, and an edit has met its unsaved commands. The guide lists that case. */
   hasMetLimit = false
   /** The latest cluster time that a query has returned. */
   #time = 0
@@ -177,6 +177,14 @@ class Deployment {
     return [...this.logs.slice(from), Cause.squash(exit.cause)].join("\n")
   })
 
+  /** A comparison that is running when an edited member starts may outvote it too. An operator clears that alarm. */
+  readonly clearAlarmAbout = Effect.fnUntraced({ self: this }, function*(reverted: string) {
+    for (const id of this.serving) {
+      const cleared = yield* this.cluster.node(id).run(Raft.clearAlarms("state"))
+      for (const { members, message } of cleared) assert.deepStrictEqual(members, [reverted], message)
+    }
+  })
+
   /** Deploys a release node by node. With `stops`, the first node must stop with that message, and is reverted. */
   readonly deploy = Effect.fnUntraced({ self: this }, function*(release: Release, stops: RegExp | undefined) {
     const [{ hasFaults = false }, isAlone] = [this.options, Object.keys(this.releases).length === 1]
@@ -189,7 +197,8 @@ class Deployment {
       if (stops !== undefined) {
         assert.match(message ?? `${id} became ready`, stops)
         yield* this.assertWritable
-        return assert.isUndefined(yield* this.restart(id, former))
+        assert.isUndefined(yield* this.restart(id, former))
+        return yield* this.clearAlarmAbout(id)
       }
       // A sole node may lack a checkpoint of its last commands, and then needs the remedy that it names.
       if (message !== undefined && isAlone && end === "kill under load") {
