@@ -8,15 +8,23 @@ import type { Command } from "../../statements/protocol/statement.ts"
 import { otherMembers } from "./memberSupport.ts"
 import { WarnOnce } from "./warnOnce.ts"
 
+/** `(VALUES (?, ?), (?, ?))` or `json_each(?)`, as tokens without spaces. */
+const parameterList = /^(?:\(values[(?,)]+|json_each\(\?\))$/
+
+/** Whether the only query reads a list of parameters from first to last, as `SqlQueue` does to store several jobs. */
+const copiesParameters = (tokens: ReadonlyArray<string>): boolean =>
+  tokens.indexOf("select") === tokens.lastIndexOf("select") && !tokens.includes("distinct") &&
+  parameterList.test(tokens.slice(tokens.indexOf("from") + 1).join(""))
+
 /**
  * Whether a write may depend on a row order that no `ORDER BY` specifies. That order is deterministic for one SQLite
  * version, but another version may choose a different query plan.
  */
 const dependsOnOrder = memoize((sql) => {
-  const words = new Set(tokenize(sql))
-  if (!words.has("select") || words.has("order")) return false
+  const tokens = [...tokenize(sql)]
+  if (!tokens.includes("select") || tokens.includes("order") || copiesParameters(tokens)) return false
   // Inserts count too, because row IDs are assigned in insertion order.
-  return ["insert", "replace", "create", "limit"].some((word) => words.has(word))
+  return ["insert", "replace", "create", "limit"].some((word) => tokens.includes(word))
 })
 
 /** The peer metadata in which members exchange their SQLite versions. */

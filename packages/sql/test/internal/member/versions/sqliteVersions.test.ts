@@ -1,9 +1,12 @@
 /** Members with different SQLite versions, as during a rolling upgrade of Node. */
 import * as Sql from "@effect-raft/sql"
 import { TestCluster } from "@effect-raft/testing"
+import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { Raft } from "effect-raft"
+import { SqlClient } from "effect/sql"
+import { JobTable } from "../../../../src/internal/client/queue/jobTable.ts"
 import * as SqliteVersions from "../../../../src/internal/member/versions/sqliteVersions.ts"
 import { runtime } from "../../../../src/internal/sqlite/versions/runtime.ts"
 import { command, request } from "../../../OneDatabase.ts"
@@ -42,6 +45,25 @@ it.effect.each<[string, string | undefined, string]>([
 ])(
   "there is no warning if %s",
   ([, version, sql]) => Effect.map(warningsOf(version, [sql]), (warnings) => assert.deepStrictEqual(warnings, []))
+)
+
+it.effect("the statements that store a queue's jobs cause no warning, because an application cannot change them", () =>
+  Effect.gen(function*() {
+    const table = new JobTable(yield* SqlClient.SqlClient, "effect_queue", 1000)
+    const jobs = ["a", "b", "c"].map((id) => ({ id, queue: "mails", element: "{}" }))
+    const statements = [table.insertionOfJson(), ...table.insertions(jobs, 0).map((each) => each.compile()[0])]
+    assert.deepStrictEqual(yield* warningsOf("3.50.4", statements), [])
+  }).pipe(Effect.provide(SqliteClient.layer({ filename: ":memory:" }))))
+
+it.effect.each([
+  "INSERT INTO t SELECT DISTINCT column1 FROM (VALUES (?), (?))",
+  "INSERT INTO t SELECT n FROM (VALUES (?), (?)), s",
+  "INSERT INTO t SELECT value FROM json_each(?) GROUP BY value",
+  "INSERT INTO t SELECT (SELECT n FROM s LIMIT 1) FROM json_each(?)",
+  "INSERT INTO t SELECT ? UNION SELECT value FROM json_each(?)"
+])(
+  "a write that does more than copy a list of parameters logs a warning: %s",
+  (sql) => Effect.map(warningsOf("3.50.4", [sql]), (warnings) => assert.lengthOf(warnings, 1))
 )
 
 it.effect("members exchange their SQLite versions", () =>
