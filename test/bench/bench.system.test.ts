@@ -2,8 +2,7 @@ import { FileStorage } from "@effect-raft/storage"
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Entries } from "effect-raft"
-import { existsSync } from "node:fs"
-import { mkdtemp, readFile, rm } from "node:fs/promises"
+import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
@@ -19,9 +18,7 @@ import { published } from "./Tables.ts"
 const docs = join(import.meta.dirname, "../../docs")
 
 describe("the performance page", () => {
-  // A new table reaches the page when all tables are next recorded.
-  const recorded = published.filter((table) => existsSync(join(docs, "performance", `${table}.json`)))
-  const all = () => Report.records(join(docs, "performance"), recorded)
+  const all = (folder = docs) => published.map((table) => Report.read(join(folder, "performance"), table))
 
   it("matches the recorded results", async () => {
     assert.strictEqual(await readFile(join(docs, "performance.md"), "utf8"), Report.print(all()))
@@ -31,8 +28,21 @@ describe("the performance page", () => {
     for (const { rounds, table } of all()) assert.isAtLeast(rounds, 3, table)
   })
 
-  it("rejects results of several commits", () => {
-    assert.throws(() => Report.print(all().map((results, at) => ({ ...results, commit: `${at}` }))), /one commit/)
+  it("rejects results of several machines", () => {
+    assert.throws(() => Report.print(all().map((results, at) => ({ ...results, machine: `${at}` }))), /one machine/)
+  })
+
+  it("records a measured table with its commit, and keeps the other tables", async ({ onTestFinished }) => {
+    const folder = await mkdtemp(join(tmpdir(), "effect-raft-"))
+    onTestFinished(() => rm(folder, { recursive: true }))
+    await cp(join(docs, "performance"), join(folder, "performance"), { recursive: true })
+    const measured = { ...Report.read(join(docs, "performance"), "jobs"), commit: "0123abcd" }
+    await writeFile(join(folder, "jobs.json"), JSON.stringify(measured))
+
+    Report.record(folder, folder, published)
+
+    assert.deepStrictEqual(all(folder), all().map((results) => results.table === "jobs" ? measured : results))
+    assert.include(await readFile(join(folder, "performance.md"), "utf8"), "`pnpm bench jobs`, at commit 0123abcd.")
   })
 })
 

@@ -11,8 +11,8 @@
  *     --beside ../other       also runs the same programs on the packages of another checkout
  *
  * Results are saved in `results/bench`, and those of quick or partial runs in `results/bench/trials`.
- * `pnpm bench record` copies those of the published tables into the docs, if all are of one commit. Run nothing else
- * meanwhile: other load distorts even the ratios within a run.
+ * `pnpm bench record` copies those of the published tables into the docs, where the other tables keep theirs. Run
+ * nothing else during a measurement: other load distorts even the ratios within a run.
  */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
