@@ -225,6 +225,8 @@ const aboutRoutine = (runs: Figures["routine"]): ReadonlyArray<string> =>
     + "balancer probes readiness with a 1 s timeout, drains a member before it stops, and retries nothing. At most 32 requests are in "
     + "flight. After each event, every member is checked for lost and doubled writes. Jobs are checked at the end, and their handlers are idempotent.",
     "`before` and part of `upgrade` measure the last release before the named commit. `node` upgrades Node 24 to 26. "
+    + "`rebundle` deploys a build that changes only the source text of the handlers. `kill` drains the leader, and then "
+    + "kills it. A warning fails no run, because some are expected, such as that of a removed member. "
     + "Memory is the highest PSS of one member's processes, sampled twice per second, with "
     + "`--max-old-space-size=256 --max-semi-space-size=4` in place of a container's limit.",
     ...Object.entries(runs).flatMap(([megabytes, run]) => [
