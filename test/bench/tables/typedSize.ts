@@ -152,7 +152,7 @@ export const typedSize: Table = {
   title: "Operations on a large typed state",
   conditions: () =>
     "A sole node holds records of four fields and about 100 bytes of JSON. Each command changes a random record, with 64 "
-    + "callers in the node's process. The clean stop follows the last command at once, and saves a checkpoint. A restart "
+    + "callers in the node's process. The clean stop directly follows the last command, and saves a checkpoint. A restart "
     + "and a new member are measured in their own process, from its start to its first query. A stall is the main "
     + "thread's CPU time between two timers that are 10 ms apart, and includes garbage collection. With indexes, a "
     + "command changes the record's key in one of the two, and a single command removes all expired records.",
