@@ -46,7 +46,11 @@ const move = Command.make(
   { to: Flag.KeyValuePair("to") },
   Effect.fnUntraced(function*({ to }) {
     const leader = yield* connect(to)
-    const { members, promoting, voters } = (yield* leader.summary).membership
+    const { members, promoting, replacement, voters } = (yield* leader.summary).membership
+    const unknown = Object.keys(to).find((id) => !members.some((member) => member.id === id))
+    if (unknown !== undefined) return yield* Effect.fail(`${unknown} is not a member`)
+    // The change below would cancel a replacement, and keep both the old and the new member.
+    if (replacement !== undefined) return yield* Effect.fail("a member is being replaced. Try again afterwards")
     // `Replace` stores the members as given, so start from the current ones to keep their priorities and metadata.
     const moved = members.map((member) => ({ ...member, address: to[member.id] ?? member.address }))
     yield* leader.changeMembership({ _tag: "Replace", members: moved, voters: [...voters, ...promoting] })

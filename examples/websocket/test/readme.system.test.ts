@@ -23,7 +23,11 @@ const shell = (script: string, cwd: string) =>
         assert.strictEqual(code, 0, output)
         return output
       })
-      return { child, closed, succeeds }
+      const fails = Effect.map(Effect.promise(() => closed), (code) => {
+        assert.notStrictEqual(code, 0, output)
+        return output
+      })
+      return { child, closed, succeeds, fails }
     }),
     ({ child, closed }) => Effect.andThen(Effect.sync(() => child.kill("SIGKILL")), Effect.promise(() => closed))
   )
@@ -36,11 +40,11 @@ const commandsIn = (directory: string, ports: ReadonlyArray<number>) => {
   )
   const lines = [...readme.matchAll(/^```sh\n(.*?)\n```$/gms)].flatMap(([, block = ""]) => block.split("\n"))
   const isVariable = (line: string) => line.includes("=") && !line.includes("node src")
-  return (text: string, after = text) => {
+  return (text: string, after = text, extraArguments = "") => {
     const line = lines.find((each) => each.includes(text)) ?? assert.fail(`the README has no command with ${text}`)
     const variables = lines.slice(0, lines.findIndex((each) => each.includes(after))).filter(isVariable)
     const command = line.replace(/ &$/, "").replace("node src", `"${process.execPath}" "${example}"/src`)
-    return shell([...variables, `exec env ${command}`].join("\n"), directory)
+    return shell([...variables, `exec env ${command} ${extraArguments}`].join("\n"), directory)
   }
 }
 
@@ -92,6 +96,8 @@ it.live("keeps its data on new ports, and stores the new addresses", () =>
 
     yield* Effect.forEach([1, 2, 3], (number) => start(`RAFT_ID=n${number} RAFT_MEMBERS=$moved`))
     assert.deepStrictEqual(yield* Effect.forEach(ports.slice(4), visit), [4, 5, 6])
+    const mistyped = yield* start("admin.ts move", "admin.ts move", `--to n9=127.0.0.1:${ports[3]}`)
+    assert.include(yield* mistyped.fails, "n9 is not a member")
     yield* (yield* start("admin.ts move")).succeeds
 
     const status = yield* (yield* start("admin.ts status", "admin.ts move")).succeeds
