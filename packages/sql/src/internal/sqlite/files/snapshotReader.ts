@@ -8,7 +8,6 @@
  */
 import { Buffer } from "node:buffer"
 import { fstatSync, openSync, readSync, statSync } from "node:fs"
-import { constants, getPriority, setPriority } from "node:os"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { Attachment } from "../../statements/protocol/attachment.ts"
@@ -18,6 +17,7 @@ import { type Found, inspectFile, urlOf } from "./inspectFile.ts"
 import { type Check, findCorruption, isCorruption } from "./integrity.ts"
 import { whileMapped } from "./memoryMap.ts"
 import { hashPages } from "./pageHash.ts"
+import { lowerPriority } from "./processPriority.ts"
 import { prepare, Scrubber } from "./scrub.ts"
 import { findTruncation, frameHeaderBytes, walHeaderBytes } from "./truncation.ts"
 import type { Frames } from "./wal.ts"
@@ -35,14 +35,6 @@ interface Opened {
   readonly descriptors: { readonly main: number; readonly wal: number }
   readonly pageSize: number
   readonly pageCount: number
-}
-
-const lowerPriority = (): void => {
-  try {
-    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL))
-  } catch {
-    // A sandbox may forbid it.
-  }
 }
 
 export class SnapshotReader {

@@ -2,7 +2,7 @@ import { FileStorage } from "@effect-raft/storage"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork, Operator, Part, RaftConfig } from "effect-raft"
-import { existsSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { constants, getPriority } from "node:os"
 import { join } from "node:path"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
@@ -53,6 +53,12 @@ it.live("equal pages end a comparison during writes, and rows end it while a mem
     assert.isAbove(count(Large.byRows), 0)
   })))
 
+/** Where Linux schedules by session, a process has low priority only if its session has. */
+const priorityOf = (pid: number) =>
+  existsSync("/proc/self/autogroup")
+    ? Math.min(getPriority(pid), Number(readFileSync(`/proc/${pid}/autogroup`, "utf8").split(" ").at(-1)))
+    : getPriority(pid)
+
 it.live.skipIf(process.platform !== "linux")(
   "pages are hashed at a lower priority than requests",
   () =>
@@ -60,7 +66,7 @@ it.live.skipIf(process.platform !== "linux")(
       const { operator } = yield* setUp
       const isLow = (pid: number) =>
         Effect.orElseSucceed(
-          Effect.try(() => getPriority(pid) >= constants.priority.PRIORITY_BELOW_NORMAL),
+          Effect.try(() => priorityOf(pid) >= constants.priority.PRIORITY_BELOW_NORMAL),
           () => false
         )
       const low = Effect.flatMap(Effect.promise(() => treeOf([process.pid])), (pids) => Effect.filter(pids, isLow))
