@@ -227,7 +227,8 @@ const aboutRoutine = (runs: Figures["routine"]): ReadonlyArray<string> =>
     "`before` and part of `upgrade` measure the last release before the named commit. `node` upgrades Node 24 to 26. "
     + "`rebundle` deploys a build that changes only the source text of the handlers. `kill` drains the leader, and then "
     + "kills it. A warning fails no run, because some are expected, such as that of a removed member. "
-    + "Memory is the highest PSS of one member's processes, sampled twice per second, with "
+    + "The duration is that of the operation, but a row also counts the requests until its background work has ended. "
+    + "Memory is the highest anonymous PSS of one member's processes, which excludes mapped files. It is sampled twice per second, with "
     + "`--max-old-space-size=256 --max-semi-space-size=4` in place of a container's limit.",
     ...Object.entries(runs).flatMap(([megabytes, run]) => [
       `### ${format(Number(megabytes))} MB`,

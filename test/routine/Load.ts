@@ -19,6 +19,8 @@ export interface Options {
   readonly maxInFlight: number
   /** An event is observed until its operation has returned, and no member has done background work for this long. */
   readonly quietMillis: number
+  /** The next event starts after this time, even if the background work continues. */
+  readonly backgroundMillis: number
   /** The time after which an operation counts as stalled. */
   readonly limitMillis: number
 }
@@ -69,12 +71,12 @@ const auditRuns = ({ lifetimes }: Cluster, rows: ReadonlyArray<Row>, row: Row, s
 }
 
 /** Waits for snapshots, comparisons and archive copies, so that their effects count for the event that caused them. */
-const untilQuiet = ({ members }: Cluster, { limitMillis, quietMillis, rate }: Options) => {
+const untilQuiet = ({ members }: Cluster, { backgroundMillis, quietMillis, rate }: Options) => {
   // The requests and the periodic file checks read less than this, and a scan of the database reads more.
   const quiet = { millis: quietMillis, maxBytesPerSecond: 4_000_000 + 100_000 * rate }
   const pids = [...members.values()].map(({ pid }) => pid)
   return Effect.timeoutOrElse(Effect.promise((signal) => ProcessTree.untilQuiet(pids, quiet, signal)), {
-    duration: limitMillis / 6,
+    duration: backgroundMillis,
     orElse: () => Effect.logWarning("the background work has not ended, and may affect the next event")
   })
 }
@@ -97,7 +99,7 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
   const sample = Effect.promise(async () => {
     const row = rows[position]!
     for (const { pid } of cluster.members.values()) {
-      row.peakBytes = Math.max(row.peakBytes, await ProcessTree.memory([pid]))
+      row.peakBytes = Math.max(row.peakBytes, await ProcessTree.anonymousMemory([pid]))
     }
   })
 

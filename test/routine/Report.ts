@@ -23,7 +23,7 @@ export interface Row {
   readonly repeated: Array<string>
   /** The warnings and errors that the members logged. The first row includes those since their start. */
   readonly warnings: Array<Warning>
-  /** The highest PSS of one member's process tree. */
+  /** The highest anonymous memory of one member's process tree. */
   peakBytes: number
   /** Why the operation failed. */
   error?: string

@@ -46,6 +46,7 @@ export const measure = (given: Partial<Record<keyof typeof Flags.Type | "json", 
       work: {},
       maxInFlight: 32,
       quietMillis: 5000,
+      backgroundMillis: 1_500_000,
       limitMillis: 1_800_000
     }
     const { cluster, events } = yield* Routine.prepare(options)

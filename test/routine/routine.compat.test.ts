@@ -26,6 +26,7 @@ const optionsOf = (name: string, events: ReadonlyArray<Events.Name>): Routine.Op
   rate: 12,
   maxInFlight: 3,
   quietMillis: 500,
+  backgroundMillis: 50_000,
   limitMillis: 300_000
 })
 
