@@ -11,7 +11,7 @@ import { promisify } from "node:util"
 import { temporaryDirectory } from "../../../packages/sql/test/temporaryDirectory.ts"
 import { programOf, sources } from "../../fixtures/programs.ts"
 import { bundleProgram } from "../../released/bundleProgram.ts"
-import { partnersSince, type Release, releasesSince, unpack } from "../../released/Release.ts"
+import { copyPrograms, partnersSince, type Release, releasesSince, unpack } from "../../released/Release.ts"
 import { pods, type Resumed, type Visited } from "./StoredApp.ts"
 import type { Task } from "./StoredMain.ts"
 
@@ -19,7 +19,7 @@ const current = programOf("stored")
 
 const imported = ["StoredApp.ts", "pastClock.ts"].map((name) => join(import.meta.dirname, name))
 
-const run = <A>(program: string, cwd: string, task: Task, price = 100) =>
+const run = <A>(program: string, cwd: string, task: Task | "resume-custom", price = 100) =>
   Effect.promise(async (signal): Promise<A> => {
     const options = { cwd, signal, timeout: 120_000 }
     return JSON.parse((await promisify(execFile)(process.execPath, [program, task, String(price)], options)).stdout)
@@ -113,6 +113,34 @@ describe.each(releasesSince("0.6.0"))("data that %s wrote through RaftNode", asy
       assert.deepStrictEqual(yield* run(current, folder, "visitPods"), after(300))
       if (old !== undefined) assert.deepStrictEqual(yield* run(old, folder, "visitPods"), after(600))
     }).pipe(Effect.scoped))
+})
+
+interface Tables {
+  readonly before: ReadonlyArray<ReadonlyArray<string>>
+  readonly after: ReadonlyArray<ReadonlyArray<string>>
+  readonly alarms: ReadonlyArray<unknown>
+}
+
+describe.each(releasesSince("0.8.0"))("tables that %s wrote in a struct, a class and a decoding default", (release) => {
+  // A bundle would change the handlers' text, and the node could then load its checkpoint instead of replaying.
+  const source = join(import.meta.dirname, "StoredTables.ts")
+  const rollsBack = partnersSince("0.8.0").includes(release)
+  const programs = rollsBack ? [source, join(copyPrograms(release, [source]), "StoredTables.ts")] : [source]
+
+  it.live.each(["stopped", "killed", "custom"])(
+    "keep their rows and their index order (%s)",
+    (name) =>
+      Effect.gen(function*() {
+        const folder = yield* copyOf(release, `tables-${name}`)
+        let last: Tables = JSON.parse(readFileSync(join(folder, "printed.json"), "utf8"))
+        assert.deepStrictEqual(last.after.map(({ length }) => length), [154, 154, 154])
+        for (const program of programs) {
+          const found = yield* run<Tables>(program, folder, name === "custom" ? "resume-custom" : "resume")
+          assert.deepStrictEqual([found.before, found.alarms], [last.after, []])
+          last = found
+        }
+      }).pipe(Effect.scoped)
+  )
 })
 
 /** Starts the node twice. Returns the input that has killed the release, and what this version prints each time. */
