@@ -7,6 +7,7 @@ import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Scope } from "effect/Scope"
+import { inEmptyContext } from "./internal/work/asyncContext.ts"
 import * as Handler from "./internal/work/handler.ts"
 import { isLeaseLost, type JobInfo, type Take, takeInside, unsupervised } from "./internal/work/queueSupervisor.ts"
 import type { Supervision } from "./internal/work/queueTake.ts"
@@ -91,5 +92,7 @@ export const make = <A, R = never, QueueError = never, QueueServices = never, Sc
             : Effect.andThen(Handler.warn("a worker could not take a job", cause), Effect.sleep(retryDelay))
       )
     })
-    yield* Effect.forkScoped(Effect.replicateEffect(worker, concurrency, { concurrency, discard: true }))
+    yield* Effect.forkScoped(
+      inEmptyContext(Effect.replicateEffect(worker, concurrency, { concurrency, discard: true }))
+    )
   }))

@@ -4,6 +4,7 @@
  * Each evaluation gets a handle that forwards to the current runtime, because a route that was loaded earlier keeps
  * its copy of the module. The registry is global, because a bundler may evaluate this module several times too.
  */
+import { inEmptyContext } from "effect-raft/shared/Work"
 import * as WorkerGroup from "effect-raft/shared/WorkerGroup"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -13,6 +14,10 @@ import * as Runtime from "effect/Runtime"
 import * as SignalShutdown from "./signalShutdown.ts"
 
 const isProduction = (): boolean => process.env.NODE_ENV === "production"
+
+/** The first call builds the layer, whose fibers would otherwise keep that request's `AsyncLocalStorage`. */
+const outsideRequests = <R, E>(layer: Layer.Layer<R, E>): Layer.Layer<R, E> =>
+  Layer.fromBuild((memoMap, scope) => inEmptyContext(Layer.buildWithMemoMap(layer, memoMap, scope)))
 
 /** The runtime of one evaluation. It builds its layer only after all earlier generations have stopped. */
 class Generation<R, E> {
@@ -39,7 +44,7 @@ class Generation<R, E> {
     this.awaitPrevious = stopped === undefined ? Effect.void : Effect.promise(() => stopped)
     this.runtime = ManagedRuntime.make(Layer.unwrap(Effect.suspend(() => {
       this.hasStarted = true
-      const grouped = Layer.provideMerge(layer, Layer.succeed(WorkerGroup.Current, this.workers))
+      const grouped = Layer.provideMerge(outsideRequests(layer), Layer.succeed(WorkerGroup.Current, this.workers))
       return Effect.as(this.awaitPrevious, Layer.tapCause(grouped, () => Effect.sync(() => this.hasFailed = true)))
     })))
     // Cron jobs and workers must continue without a request.

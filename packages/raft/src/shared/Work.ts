@@ -1,8 +1,9 @@
 /**
- * The rule for background work, for the queues of `@effect-raft/sql` and `@effect-raft/stores`.
+ * The rule for background work, for `RaftNode` and the queues of `@effect-raft/sql` and `@effect-raft/stores`.
  *
  * @since 0.7.0
  */
+export { inEmptyContext } from "../internal/work/asyncContext.ts"
 export { leaseExpired, reportFailure, type WorkOptions } from "../internal/work/handler.ts"
 export { current as currentIsolation, type Isolation } from "../internal/work/isolation.ts"
 export { supervise } from "../internal/work/queueSupervisor.ts"

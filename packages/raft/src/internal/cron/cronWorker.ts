@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import type * as Schedule from "effect/Schedule"
 import * as PackageCopies from "../../shared/PackageCopies.ts"
 import { millisOf } from "../coordination/lockLease.ts"
+import { inEmptyContext } from "../work/asyncContext.ts"
 import * as Handler from "../work/handler.ts"
 import * as Isolation from "../work/isolation.ts"
 import { type Gate, graceful } from "../work/shutdown.ts"
@@ -116,6 +117,7 @@ export const start = Effect.fnUntraced(function*<E, R>(options: Options<E, R>, n
     )
   yield* graceful(job.shutdownTimeout, loop).pipe(
     Effect.tapDefect((defect) => Handler.logError(`the cron job ${name} stopped`, defect)),
+    inEmptyContext,
     Effect.forkScoped
   )
 })

@@ -8,6 +8,7 @@ import * as Millis from "../../shared/Millis.ts"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import { isRecorded } from "../observability/tracing/callSpans.ts"
 import { withGuardedLoggers } from "../primitives/safeLoggers.ts"
+import { forkInEmptyContext } from "./asyncContext.ts"
 import { isInterrupted } from "./shutdown.ts"
 import { type Outcome, recordRun, type Work } from "./workMetrics.ts"
 
@@ -60,14 +61,17 @@ declare const AbortController: new () => RunContext & { readonly abort: () => vo
 export const call = <E, R>(handler: (context: RunContext) => HandlerResult<E, R>): Effect.Effect<unknown, E, R> =>
   Effect.suspend(() => {
     const controller = new AbortController()
-    const result = handler({ signal: controller.signal })
+    const run = Effect.suspend(() => {
+      const result = handler({ signal: controller.signal })
+      return Effect.isEffect(result) ? result : settled(result)
+    })
     // The run has its own fiber, so that the signal also reaches a call in an uninterruptible region.
     return Effect.acquireUseRelease(
-      Effect.forkChild(Effect.isEffect(result) ? result : settled(result), { startImmediately: true }),
+      forkInEmptyContext(run),
       Fiber.join,
-      (run, exit) => {
+      (fiber, exit) => {
         if (Exit.hasInterrupts(exit)) controller.abort()
-        return Fiber.interrupt(run)
+        return Fiber.interrupt(fiber)
       }
     )
   })
