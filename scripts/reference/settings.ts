@@ -2,6 +2,7 @@
 import { Array as Arr, Record } from "effect"
 import { readFileSync } from "node:fs"
 import { parseSync, Visitor } from "vite"
+import * as ConfigRows from "../../packages/raft/src/internal/primitives/configRows.ts"
 import type { Row, Tables } from "./tables.ts"
 
 const defaultSentence = / ?\bDefault(?: in `\w+`)?: (.*?)\.(?= |$)/
@@ -39,11 +40,10 @@ const read = (module: string, type = "Options", prefix = "") =>
 const without = (names: ReadonlyArray<string>, rows: ReadonlyArray<Row>): ReadonlyArray<Row> =>
   rows.filter(([cell]) => !names.some((name) => cell === `\`${name}\``))
 
-const sectionOf = ([name = ""]: Row): string => {
-  if (/Timeout|Interval|Delay|Stall|Drift/.test(name)) return "timeouts"
-  if (/Request|Command|Outstanding|Applying/.test(name)) return "requests"
-  if (/snapshot|Kept|Chunks/.test(name)) return "snapshots"
-  return /Replay|Level|Format/.test(name) ? "upgrades" : "replication"
+const sectionOf = ([cell]: Row): string => {
+  const [, row] = Object.entries(ConfigRows.rows).find(([name]) => cell === `\`${name}\``) ?? []
+  if (row === undefined) throw new Error(`${cell} has no row in configRows.ts`)
+  return row.section
 }
 
 const workTables = () => {

@@ -73,7 +73,10 @@ export const boolean: Kind<boolean> = {
 const quantity = (text: string, units: Readonly<Record<string, number>>): number | undefined => {
   const [, digits = "", unit = ""] = /^([+-]?\d+(?:\.\d+)?(?:e\d+)?)\s*([a-z]*)$/i.exec(text) ?? []
   const size = Object.hasOwn(units, unit.toLowerCase()) ? units[unit.toLowerCase()] : undefined
-  return digits === "" || size === undefined ? undefined : Number(digits) * size
+  if (digits === "" || size === undefined) return undefined
+  const product = Number(digits) * size
+  // In floating point, 4.1 MB would be 4099999.9999999995 bytes, which is not a whole number.
+  return Math.round(product) / size === Number(digits) ? Math.round(product) : product
 }
 
 /**

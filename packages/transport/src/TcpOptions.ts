@@ -3,15 +3,15 @@
  *
  * @since 0.1.0
  */
-import * as Millis from "effect-raft/shared/Millis"
+import type * as Millis from "effect-raft/shared/Millis"
+import * as SettingRows from "effect-raft/shared/SettingRows"
 import * as Effect from "effect/Effect"
-import * as Record from "effect/Record"
 import * as Redacted from "effect/Redacted"
 import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import { Buffer } from "node:buffer"
-import { protocols } from "./Handshake.ts"
+import { rows } from "./internal/optionRows.ts"
 import type * as Credentials from "./internal/tls/credentials.ts"
 
 /**
@@ -99,9 +99,7 @@ export interface TcpOptions {
  * @category models
  * @since 0.5.0
  */
-export type Input = Partial<
-  Millis.WithDurations<TcpOptions, "handshakeTimeout" | "idleTimeout" | "backoffMin" | "backoffMax">
->
+export type Input = Partial<Millis.WithDurations<TcpOptions, SettingRows.Durations<typeof rows>>>
 
 /**
  * TLS credentials. Each is PEM or DER, given as a file path or as content.
@@ -124,36 +122,13 @@ export interface LayerOptions extends Omit<Input, "tls"> {
   readonly tls?: Tls | Credentials.Options | undefined
 }
 
-const day = 86_400_000
-
-/** The integer options, each with its default, minimum and maximum. */
-const numbers = {
-  // The minimum is 2 because an older version accepted that value.
-  maxProtocol: [protocols.newest, 2, protocols.newest],
-  maxFrameBytes: [16 * 1024 * 1024, 1, 1024 * 1024 * 1024],
-  maxQueueBytes: [32 * 1024 * 1024, 1, Number.MAX_SAFE_INTEGER],
-  maxQueueMessages: [8192, 1, Number.MAX_SAFE_INTEGER],
-  maxConnections: [256, 1, 65_535],
-  maxClients: [1024, 0, 65_535],
-  handshakeTimeout: [2000, 1, day],
-  idleTimeout: [2000, 1, day],
-  backoffMin: [50, 1, day],
-  backoffMax: [1000, 1, day]
-} satisfies {
-  readonly [Field in keyof TcpOptions as Required<TcpOptions>[Field] extends number ? Field : never]: readonly [
-    initial: number,
-    min: number,
-    max: number
-  ]
-}
-
 /**
  * The names of the integer options.
  *
  * @category models
  * @since 0.1.0
  */
-export const limits: ReadonlyArray<keyof typeof numbers> = Struct.keys(numbers)
+export const limits: ReadonlyArray<keyof typeof rows> = Struct.keys(rows)
 
 /**
  * The default value of each option.
@@ -167,7 +142,7 @@ export const defaults: TcpOptions & Required<Pick<TcpOptions, "maxClients">> = {
   secret: undefined,
   otherSecret: undefined,
   isSecretOptional: false,
-  ...Record.map(numbers, ([initial]) => initial)
+  ...SettingRows.valuesOf(rows)
 }
 
 const minSecretBytes = 16
@@ -209,21 +184,19 @@ export const make = ({ tls, ...given }: LayerOptions): Effect.Effect<TcpOptions,
     ...defaults,
     ...given,
     tls: tls && "ca" in tls ? { ...tls, authority: tls.ca } : tls,
-    handshakeTimeout: Millis.of(given.handshakeTimeout ?? defaults.handshakeTimeout),
-    idleTimeout: Millis.of(given.idleTimeout ?? defaults.idleTimeout),
-    backoffMin: Millis.of(given.backoffMin ?? defaults.backoffMin),
-    backoffMax: Millis.of(given.backoffMax ?? defaults.backoffMax)
+    ...SettingRows.valuesOf(rows, given)
   }
-  const error = validateNumbers(options) ?? validateSecrets(options)
+  const error = validateNumbers(options, given) ?? validateSecrets(options)
   return error === undefined ? Effect.succeed(options) : Effect.fail(error)
 }
 
-const validateNumbers = (options: TcpOptions): TcpOptionsError | undefined => {
+const validateNumbers = (options: Record<keyof typeof rows, number>, given: Input): TcpOptionsError | undefined => {
   for (const field of limits) {
-    const [initial, min, max] = numbers[field]
-    const value = options[field] ?? initial
+    const { max, min } = SettingRows.rangeOf(rows[field])
+    const [value, original] = [options[field], given[field]]
     if (Number.isSafeInteger(value) && value >= min && value <= max) continue
-    return new TcpOptionsError({ field, value, expected: `an integer from ${min} to ${max}` })
+    const shown = Number.isNaN(value) && typeof original === "string" ? original : value
+    return new TcpOptionsError({ field, value: shown, expected: `an integer from ${min} to ${max}` })
   }
   const { backoffMax, backoffMin } = options
   if (backoffMax >= backoffMin) return undefined

@@ -1,24 +1,20 @@
 /** Reads the `TcpTransport` options from the application's configuration, and rejects settings that have no effect. */
 import * as Environment from "effect-raft/Environment"
+import * as SettingRows from "effect-raft/shared/SettingRows"
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
-import * as Struct from "effect/Struct"
 import * as Address from "../Address.ts"
-import { defaults, limits, type TcpOptions, TcpOptionsError } from "../TcpOptions.ts"
+import { defaults, type TcpOptions, TcpOptionsError } from "../TcpOptions.ts"
+import { rows } from "./optionRows.ts"
 import * as SecretSetting from "./secretSetting.ts"
 
 const optionalSetting = <A>(name: string, kind: Environment.Kind<A>) =>
   Config.withDefault(Environment.setting(`RAFT_TCP_${name}`, kind), undefined)
 
-const kindOf = (field: typeof limits[number]): Environment.Kind<number> => {
-  if (field.endsWith("Bytes")) return Environment.bytes
-  return /Timeout$|^backoff/.test(field) ? Environment.time(defaults[field]) : Environment.number
-}
-
 const numbers = Record.map(
-  Struct.pick(defaults, limits),
-  (initial, field) => Config.map(optionalSetting(field, kindOf(field)), (value = initial) => value)
+  rows,
+  (row, field) => Config.map(optionalSetting(field, SettingRows.parserOf(row)), (value = row.default) => value)
 )
 
 /** The name of the CA setting: the deprecated `tls_authority` if only that is set. */

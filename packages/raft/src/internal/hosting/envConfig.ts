@@ -7,7 +7,8 @@ import * as References from "effect/References"
 import * as Result from "effect/Result"
 import * as Environment from "../../Environment.ts"
 import * as MemberList from "../../MemberList.ts"
-import * as RaftConfig from "../../RaftConfig.ts"
+import * as SettingRows from "../../shared/SettingRows.ts"
+import { rows } from "../primitives/configRows.ts"
 import * as FailureLog from "../primitives/failureLog.ts"
 import * as WrappedMembers from "./wrappedMembers.ts"
 
@@ -44,7 +45,7 @@ const settings = {
   allowsRemoteChanges: optional("allowsRemoteChanges", Environment.boolean)
 }
 
-const names = [...Object.keys(settings), ...Object.keys(RaftConfig.defaults)]
+const names = [...Object.keys(settings), ...Object.keys(rows)]
 
 export const reject = (message: string) =>
   Effect.fail(new Config.ConfigError(new ConfigProvider.SourceError({ message })))
@@ -63,7 +64,7 @@ export const logInvalid = (error: unknown): Effect.Effect<void> =>
 export const readClient = Effect.gen(function*() {
   yield* Environment.check(["RAFT"], names, true)
   const { cluster, members } = settings
-  const requestTimeout = optional("requestTimeout", Environment.time(RaftConfig.defaults.requestTimeout))
+  const requestTimeout = optional("requestTimeout", SettingRows.parserOf(rows.requestTimeout))
   const options = yield* Config.all({ cluster, members, requestTimeout })
   if (options.members === undefined) {
     return yield* reject("RAFT_MEMBERS is missing: set it to one or more members of the cluster")
