@@ -30,6 +30,11 @@ export interface Handlers {
   readonly onNote: (note: Uint8Array, from: string, isClient: boolean) => void
 }
 
+/** By default nginx drops both headers, and the peer's application then responds as to an ordinary request. */
+const notUpgraded = (status: number | undefined) =>
+  `received HTTP ${status} instead of a WebSocket upgrade. Check that the node is running, and that any proxy in ` +
+  "front of it forwards the Upgrade and Connection headers over HTTP/1.1"
+
 export class Link {
   readonly #ws: WebSocket
   readonly #self: Self
@@ -47,7 +52,7 @@ export class Link {
     ws.on(
       "unexpected-response",
       (_, { statusCode }) =>
-        statusCode === 401 ? this.close("Secret", "the secret is wrong") : this.close("Absent", `HTTP ${statusCode}`)
+        statusCode === 401 ? this.close("Secret", "the secret is wrong") : this.close("Absent", notUpgraded(statusCode))
     )
   }
 

@@ -18,22 +18,30 @@ import { type Handlers, type Hello, Link, maxFrameBytes } from "./Link.ts"
 
 export interface Options {
   readonly secret: Redacted.Redacted
-  /** The server whose upgrade requests the transport handles. A remote client has none. */
+  /** The application's server, created with `shouldUpgrade`. A remote client has none. */
   readonly server?: Server
 }
 
+const path = "/raft"
 const maxPeers = 1024
 const digest = (text: string) => createHash("sha256").update(text).digest()
 const bearer = (secret: Redacted.Redacted) => `Bearer ${encodeURIComponent(Redacted.value(secret))}`
 
+/**
+ * The `shouldUpgradeCallback` for `createServer`. Without it, the transport would also receive ordinary requests that
+ * merely offer HTTP/2, as those of `curl --http2` do.
+ */
+export const shouldUpgrade = ({ headers, url }: IncomingMessage): boolean =>
+  url?.split("?")[0] === path && headers.upgrade?.toLowerCase() === "websocket"
+
 const listen = Effect.fnUntraced(function*(server: Server, secret: Redacted.Redacted, accept: (ws: WebSocket) => void) {
   if (server.listenerCount("upgrade") > 0) {
-    return yield* new TransportError({ reason: new AddressInUse({ address: "/raft", isOwn: true }) })
+    return yield* new TransportError({ reason: new AddressInUse({ address: path, isOwn: true }) })
   }
   // Digests have equal lengths, so the comparison takes constant time.
   const verifyClient = ({ req }: { req: IncomingMessage }) =>
     timingSafeEqual(digest(req.headers.authorization ?? ""), digest(bearer(secret)))
-  const sockets = new WebSocketServer({ noServer: true, path: "/raft", maxPayload: maxFrameBytes, verifyClient })
+  const sockets = new WebSocketServer({ noServer: true, path, maxPayload: maxFrameBytes, verifyClient })
   const onUpgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) =>
     sockets.clients.size < maxPeers ? sockets.handleUpgrade(request, socket, head, accept) : socket.destroy()
   return yield* Effect.acquireRelease(
@@ -45,7 +53,10 @@ const listen = Effect.fnUntraced(function*(server: Server, secret: Redacted.Reda
 const open = ({ address }: Contact, secret: Redacted.Redacted) =>
   Effect.try({
     try: () =>
-      new WebSocket(`ws://${address}/raft`, { headers: { authorization: bearer(secret) }, maxPayload: maxFrameBytes }),
+      new WebSocket(`ws://${address}${path}`, {
+        headers: { authorization: bearer(secret) },
+        maxPayload: maxFrameBytes
+      }),
     catch: (error) => new Unreachable({ node: address, reason: "Refused", detail: String(error) })
   })
 

@@ -46,7 +46,7 @@ const main = Effect.gen(function*() {
   const secret = yield* Environment.setting("APP_SECRET", Environment.secret)
   const host = yield* Config.withDefault(Environment.setting("APP_HOST", Environment.text), "127.0.0.1")
   const port = yield* Environment.setting("APP_PORT", Environment.port)
-  const server = createServer()
+  const server = createServer({ shouldUpgradeCallback: WebSocketTransport.shouldUpgrade })
   yield* NodeHttpServer.make(() => server, { host, port })
   yield* Effect.addFinalizer(() => Effect.sync(() => server.closeAllConnections()))
 

@@ -7,7 +7,11 @@ import * as WebSocketTransport from "../src/WebSocketTransport.ts"
 
 export const endpoint = Effect.fnUntraced(function*(secret: string) {
   const [port = 0] = yield* freePorts(1)
-  const server = createServer()
+  const server = createServer({ shouldUpgradeCallback: WebSocketTransport.shouldUpgrade })
   yield* Effect.orDie(NodeHttpServer.make(() => server, { host: "127.0.0.1", port }))
-  return { transport: WebSocketTransport.make({ server, secret: Redacted.make(secret) }), address: `127.0.0.1:${port}` }
+  return {
+    server,
+    transport: WebSocketTransport.make({ server, secret: Redacted.make(secret) }),
+    address: `127.0.0.1:${port}`
+  }
 })
