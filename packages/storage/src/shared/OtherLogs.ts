@@ -10,13 +10,12 @@
 import type { Identity, Loaded, Storage, StorageError } from "effect-raft/Storage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { existsSync, readFileSync } from "node:fs"
+import { existsSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
-import { makeDirectory } from "../internal/disk/disk.ts"
 import { failed } from "../internal/disk/file.ts"
 import { realPathOf } from "../internal/disk/lockFile.ts"
-import * as SmallFile from "../internal/disk/smallFile.ts"
 import * as FindLogs from "../internal/inspection/findLogs.ts"
+import * as StorageMarker from "../internal/inspection/storageMarker.ts"
 
 export { isLogFile } from "../internal/inspection/findLogs.ts"
 
@@ -28,10 +27,6 @@ const Host = Context.Reference<{ readonly directory: string; readonly report: (l
   "@effect-raft/storage/OtherLogs/Host",
   { defaultValue: () => undefined }
 )
-
-const markerName = "custom-storage.txt"
-
-const diskLine = ({ incarnation }: Loaded) => `Disk ID: ${incarnation}.`
 
 const isSame = (left: string, right: string) =>
   left === right || FindLogs.ifReadable(() => realPathOf(left) === realPathOf(right)) === true
@@ -68,7 +63,7 @@ const othersIn = (
   // Regardless of its owner, a log in a directory hides the one in its `raft` from `RaftNode` and the CLI.
   const conflicts = ({ owner = node, storage }: Log) =>
     isExclusive || isOwner(owner) || (storage === "FileStorage" && own?.storage !== "SqliteStorage")
-  const marker: Found = { storage: "Marker", path: join(directory, markerName) }
+  const marker: Found = { storage: "Marker", path: StorageMarker.pathIn(directory) }
   return [...logs.filter(conflicts), ...nested, ...existsSync(marker.path) ? [marker] : []]
 }
 
@@ -89,9 +84,7 @@ const refuse = (path: string, others: ReadonlyArray<Found>) => {
 }
 
 const withoutOwnMarker = (others: ReadonlyArray<Found>, loaded: Loaded) =>
-  others.filter(({ path, storage }) =>
-    storage !== "Marker" || FindLogs.ifReadable(() => readFileSync(path, "utf8").includes(diskLine(loaded))) !== true
-  )
+  others.filter(({ path, storage }) => storage !== "Marker" || !StorageMarker.isFor(path, loaded))
 
 const logIgnored = (own: string, others: ReadonlyArray<Found>) =>
   others.length === 0 ? Effect.void : Effect.logError(
@@ -121,14 +114,6 @@ export const guardBackend = (storage: Storage["Service"], own: Log): Storage["Se
   })
 })
 
-const mark = Effect.fnUntraced(function*(directory: string, where: string, loaded: Loaded) {
-  if (existsSync(join(directory, markerName))) return
-  const text = `This node keeps its log in ${where}.\n${diskLine(loaded)}\n` +
-    "While this file exists, the node refuses to start on another, empty storage.\n"
-  yield* makeDirectory(directory)
-  yield* SmallFile.replace(directory, markerName, Buffer.from(text))
-})
-
 /** Applies the rule to any storage of the node that owns `directory`. A volatile storage leaves no data to hide. */
 export const guardNode = (storage: Storage["Service"], directory: string, isVolatile: boolean): Storage["Service"] => ({
   ...storage,
@@ -145,7 +130,7 @@ export const guardNode = (storage: Storage["Service"], directory: string, isVola
       yield* isNew ? refuse(directory, others) : logIgnored(where, others)
     }
     const isVisible = own !== undefined && placesIn(directory).some((place) => isSame(place, placeOf(own)))
-    if (!isVisible && !isVolatile) yield* mark(directory, where, loaded)
+    if (!isVisible && !isVolatile) yield* StorageMarker.create(directory, where, loaded)
     return loaded
   })
 })

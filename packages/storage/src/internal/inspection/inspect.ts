@@ -11,15 +11,17 @@ import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import { existsSync, statSync } from "node:fs"
-import { join, resolve } from "node:path"
+import { basename, dirname, join, resolve } from "node:path"
 import { Disk } from "../disk/disk.ts"
 import { failed } from "../disk/file.ts"
 import * as SnapshotNames from "../snapshots/snapshotNames.ts"
 import { lockOf } from "../sqlite/databaseFiles.ts"
 import * as Segment from "../wal/segment.ts"
+import * as FindLogs from "./findLogs.ts"
 import * as InspectDatabase from "./inspectDatabase.ts"
 import * as InspectDirectory from "./inspectDirectory.ts"
 import { type InspectionResult, NotAStorage } from "./inspectionResult.ts"
+import * as StorageMarker from "./storageMarker.ts"
 
 /** The maximum number of passes before an inspection fails. */
 const maxPasses = 10
@@ -30,14 +32,28 @@ const hasLog = Effect.fnUntraced(function*(directory: string) {
   return (yield* (yield* Disk).list(directory)).some((name) => SnapshotNames.parse(name) !== undefined)
 }, Effect.orElseSucceed(() => false))
 
+const hasLogDatabase = (directory: string) => FindLogs.databasesIn(directory, () => true, true).length > 0
+
 /**
  * The absolute path of the storage that a user means by `path`. `RaftNode` keeps its log in the subdirectory `raft`.
  */
 export const locate = Effect.fnUntraced(function*(path: string) {
   const nested = resolve(path, "raft")
-  const wasUsed = existsSync(join(nested, "lock")) || existsSync(nested) && (yield* hasLog(nested))
+  const wasUsed = existsSync(join(nested, "lock")) || existsSync(nested) && (yield* hasLog(nested)) ||
+    hasLogDatabase(nested) && !hasLogDatabase(path)
   return wasUsed && !(yield* hasLog(resolve(path))) ? nested : resolve(path)
 })
+
+/** A node on a custom storage has no log in its directory, and has lost nothing. */
+const withMarker = (error: NotAStorage): NotAStorage => {
+  const { path } = error
+  const marker = [path, ...basename(path) === "raft" ? [dirname(path)] : []].map(StorageMarker.pathIn).find(existsSync)
+  if (marker === undefined) return error
+  const detail = `${marker} records that the node keeps its log in ${StorageMarker.storageOf(marker)}. ` +
+    "For a FileStorage or SqliteStorage, pass that path instead. Any other storage cannot be read offline: " +
+    "check it with its own tools, and take backups from the running node"
+  return new NotAStorage({ path, detail, isElsewhere: true })
+}
 
 /** Inspects a directory or a database. The files stay open until the scope closes. */
 export const inspect = Effect.fnUntraced(function*(path: string) {
@@ -57,7 +73,7 @@ export const inspect = Effect.fnUntraced(function*(path: string) {
     yield* Scope.close(scope, Exit.void)
   }
   return yield* failed("read", path, new Error("a running node is changing the files faster than they can be read"))
-})
+}, Effect.mapError((error) => error._tag === "NotAStorage" ? withMarker(error) : error))
 
 /** Finds the database at `path`, which is either the file itself or its directory. Undefined if there is none. */
 export const databaseAt = Effect.fnUntraced(function*(path: string) {

@@ -8,7 +8,7 @@ import type { Scope } from "effect/Scope"
 import type { Stream } from "effect/Stream"
 
 /**
- * The path contains no node's data, or contains several databases and is therefore ambiguous.
+ * The path contains no node's log, or contains several databases and is therefore ambiguous.
  *
  * @category errors
  * @since 0.1.0
@@ -17,10 +17,13 @@ export class NotAStorage extends Schema.TaggedError<NotAStorage>()("NotAStorage"
   path: Schema.String,
   detail: Schema.String,
   /** True if the path contains neither a log nor a snapshot. */
-  isEmpty: Schema.optionalKey(Schema.Boolean)
+  isEmpty: Schema.optionalKey(Schema.Boolean),
+  /** True if the path is in use as a node's data directory, but the node keeps its log in another storage. */
+  isElsewhere: Schema.optionalKey(Schema.Boolean)
 }) {
   override get message() {
-    return `${this.path} is not a node's data directory: ${this.detail}`
+    const fact = this.isElsewhere === true ? "does not contain its node's log" : "is not a node's data directory"
+    return `${this.path} ${fact}: ${this.detail}`
   }
 }
 
