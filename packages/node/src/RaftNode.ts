@@ -137,18 +137,19 @@ export const layer = <
   Layer.unwrap(Effect.gen(function*() {
     const config = yield* Effect.tapError(RaftConfig.makeConfig(yield* RaftConfig.RaftConfig), logInvalid)
     const { address, directory, node, peers, transport } = yield* Effect.tapError(Settings.read(options), logInvalid)
-    const { database, log, storage } = yield* DataDirectory.layoutOf(directory, options.storage)
-    return Layer.flatMap(transport, (network) =>
+    const { locationsFor, storage } = yield* DataDirectory.layoutOf(directory, options.storage)
+    const adapters = Layer.flatMap(transport, (network) => Layer.merge(storage, Layer.succeedContext(network)))
+    return Layer.flatMap(adapters, (built) =>
       Layer.unwrap(Effect.gen(function*() {
-        const identity = peers && (yield* Effect.provideContext(VolumeIdentity.of(log, node, peers), network))
-        return Startup.layer<Selves, E, R, StorageError | StorageE, StorageR>(services, {
+        const { database, log } = locationsFor(Context.get(built, Storage))
+        const identity = peers && (yield* Effect.provideContext(VolumeIdentity.of(log, node, peers), built))
+        return Startup.layer<Selves, E, R, never, never>(services, {
           node: { ...node, ...identity },
           database,
           migrate: options.migrate,
           onReady: address === undefined ? undefined : SoleMember.moveTo(address),
           layers: Layer.mergeAll(
-            storage,
-            Layer.succeedContext(network),
+            Layer.succeedContext(built),
             Layer.succeed(NodeLocation, {
               address: address ?? "its transport's address",
               directory: resolve(directory)

@@ -23,10 +23,29 @@ describe("EnvelopeCodec", () => {
     }
   })
 
+  it("returns bytes that later calls do not overwrite", () => {
+    const sent = everyKind("a")
+    const frames = sent.map((envelope) => encode(envelope, protocols.newest))
+    const received = frames.map((bytes) => Result.getOrThrow(decode(bytes)))
+    assert.deepStrictEqual(received.map(plain), sent.map(plain))
+  })
+
+  it("distinguishes a wrong checksum from a wrong number of messages", () => {
+    const bytes = encode(vote("a"), protocols.newest)
+    const errorOf = (invalid: Uint8Array) => Result.getOrThrow(Result.flip(decode(invalid))).message
+    assert.match(errorOf(bytes.map((byte, index) => index === bytes.length - 1 ? byte ^ 1 : byte)), /checksum/i)
+    assert.include(errorOf(Uint8Array.of(...bytes, ...bytes)), "not exactly one message")
+    assert.include(errorOf(new Uint8Array()), "not exactly one message")
+  })
+
   it("negotiates the newest common version", () => {
     assert.strictEqual(negotiate({ oldest: 1, newest: 4 }), 4)
     assert.strictEqual(negotiate({ oldest: 4, newest: 99 }), protocols.newest)
     assert.isUndefined(negotiate({ oldest: 98, newest: 99 }))
+    assert.isUndefined(negotiate({ oldest: 1, newest: protocols.oldest - 1 }))
+    assert.isUndefined(negotiate({ oldest: protocols.newest + 1, newest: 99 }))
+    assert.strictEqual(negotiate({ oldest: 1, newest: protocols.oldest }), protocols.oldest)
+    assert.strictEqual(negotiate({ oldest: protocols.newest, newest: 99 }), protocols.newest)
   })
 
   it("omits a flag that the peer's version cannot decode", () => {

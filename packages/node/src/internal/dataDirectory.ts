@@ -1,7 +1,6 @@
 /** The layout of a node's data directory. */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as OtherLogs from "@effect-raft/storage/shared/OtherLogs"
-import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { Failed, Storage, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -32,9 +31,13 @@ export const layoutOf = <E, R>(directory: string, given: Layers<never, never, E,
     const chosen: Layer.Layer<Storage, E | StorageError, R> = typeof given === "function"
       ? given(directory)
       : given ?? FileStorage.layer({ directory: path })
-    const log: LogLocation = { directory: resolve(directory), path, isVolatile: chosen === MemoryStorage.layer }
-    const guarded = Storage.useSync((storage) => OtherLogs.guardNode(storage, log.directory, log.isVolatile))
+    const absolute = resolve(directory)
+    const guarded = Storage.useSync((storage) => OtherLogs.guardNode(storage, absolute, storage.isVolatile === true))
     const storage: typeof chosen = Layer.provide(Layer.effect(Storage, guarded), chosen)
-    // A database that outlived its log would fail the next start.
-    return { log, storage, database: log.isVolatile ? ":memory:" : join(directory, "app.db") }
+    const locationsFor = ({ isVolatile = false }: Storage["Service"]) => ({
+      log: { directory: absolute, path, isVolatile } satisfies LogLocation,
+      // A database that outlived its log would fail the next start.
+      database: isVolatile ? ":memory:" : join(directory, "app.db")
+    })
+    return { storage, locationsFor }
   })

@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { Storage, type StorageError } from "effect-raft/Storage"
-import { cpSync, readdirSync, rmSync } from "node:fs"
+import { cpSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { temporaryDirectory } from "../../../storage/test/temporaryDirectory.ts"
@@ -115,15 +115,53 @@ it.live("starts with two logs, and names both until one is removed", () =>
     assert.deepStrictEqual(yield* open(inNode(directory), 3), { disk: 1, logged: [] })
   }))
 
-it.live("keeps no SQL file for a log in memory", () =>
+it.live("starts on a custom storage that has data, and reports the log that it ignores", () =>
   Effect.gen(function*() {
-    assert.strictEqual((yield* layoutOf(yield* temporaryDirectory, MemoryStorage.layer)).database, ":memory:")
+    const vote = {
+      hardState: { term: 1, votedFor: "n1" },
+      truncateAfter: undefined,
+      entries: undefined,
+      boundary: undefined
+    }
+    const used = custom()
+    yield* Storage.use((storage) =>
+      Effect.andThen(storage.open({ cluster: "raft", node: "n1", incarnation: 1 }), storage.write([vote]))
+    ).pipe(Effect.provide(used))
+    for (const [first, named] of [[undefined, "FileStorage.layer"], [custom(), "custom-storage.txt"]] as const) {
+      const directory = yield* temporaryDirectory
+      yield* open(inNode(directory, first), 12)
+      // The second start shows that the first has not replaced the marker of the other storage.
+      for (const incarnation of [3, 4]) {
+        const { disk, logged } = yield* open(inNode(directory, used), incarnation)
+        assert.deepStrictEqual([disk, logged.length], [1, 1])
+        assert.include(logged.join(), named)
+      }
+    }
+  }))
+
+it.live("leaves no marker for a log that a search finds", () =>
+  Effect.gen(function*() {
+    for (const file of [undefined, "node.db", "raft/node.db"]) {
+      const directory = yield* temporaryDirectory
+      yield* open(inNode(directory, file === undefined ? undefined : sqlite(directory, file)), 1)
+      assert.notInclude(readdirSync(directory), "custom-storage.txt")
+    }
+  }))
+
+it.live("refuses to hide a log that has its generated ID, but starts beside an archive", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    yield* open(FileStorage.layer({ directory: join(directory, "log") }), 1, "n1-0123abcd")
+    assert.include((yield* Effect.flip(open(inNode(directory), 2))).message, "would hide the data")
+    renameSync(join(directory, "log"), join(directory, "archive"))
+    assert.deepStrictEqual(yield* open(inNode(directory), 2), { disk: 2, logged: [] })
   }))
 
 it.live("keeps an ID from RAFT_PEERS for as long as the storage keeps its log", () =>
   Effect.gen(function*() {
     const start = Effect.fnUntraced(function*(directory: string, given: StorageLayer) {
-      const { log, storage } = yield* layoutOf(directory, given)
+      const { locationsFor, storage } = yield* layoutOf(directory, given)
+      const { log } = yield* Effect.provide(Storage.useSync(locationsFor), storage)
       const { id } = yield* VolumeIdentity.of(log, { id: "n1" }, [{ id: "n1", address: "n1" }])
       return yield* Effect.as(open(storage, 1, id), id)
     })

@@ -104,12 +104,19 @@ const transport = Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.laye
 it.effect.each([
   { env: {}, options: { transport, listen: "127.0.0.1:1" }, error: "`listen` configures TCP" },
   { env: { RAFT_ALLOWS_INSECURE: "true" }, options: { transport }, error: "responsible for listening, authentication" },
+  { env: {}, options: { transport, allowsInsecure: false }, error: "(RAFT_ALLOWS_INSECURE) configures TCP" },
   { env: { RAFT_DIRECTORY: "other" }, options: { storage: MemoryStorage.layer }, error: "pass a function" }
 ])(
   "rejects a setting of a replaced layer: $error",
   ({ env, error, options }) =>
     Effect.map(Effect.flip(read(env, options)), ({ message }) => assert.include(message, error))
 )
+
+it.effect("accepts a storage layer if RAFT_DIRECTORY repeats the option", () =>
+  Effect.map(
+    read({ RAFT_DIRECTORY: "data" }, { storage: MemoryStorage.layer }),
+    ({ directory }) => assert.strictEqual(directory, "data")
+  ))
 
 it.effect.each([{ env: {}, warnings: 0 }, { env: secret, warnings: 1 }])(
   "takes any address with another transport, and warns $warnings times about $env",
