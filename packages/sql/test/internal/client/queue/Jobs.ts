@@ -10,7 +10,8 @@ import { SqlClient } from "effect/sql"
 export const frozenMember = Layer.provideMerge(SqlQueue.layer(), RaftNode.layerMemory([Sql.service()]))
 export const member = Layer.provideMerge(frozenMember, RunningClock.layer)
 
-export const queue = PersistedQueue.make({ name: "jobs", schema: Schema.Number })
+export const queueOf = (name: string) => PersistedQueue.make({ name, schema: Schema.Number })
+export const queue = queueOf("jobs")
 export const offer = (value: number) => Effect.flatMap(queue, (jobs) => jobs.offer(value))
 export const query = (text: string) => Effect.flatMap(SqlClient.SqlClient, (sql) => sql.unsafe(text).values)
 export const stored = Effect.map(

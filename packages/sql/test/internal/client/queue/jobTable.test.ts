@@ -4,7 +4,7 @@ import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Schema } from "effect"
+import { Array, Effect, Layer, Schema } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
 import { JobTable } from "../../../../src/internal/client/queue/jobTable.ts"
@@ -38,4 +38,28 @@ it.effect("a lock passes on only once it has expired, and its old holder then ca
         "new"
       ]])
     }
+  }).pipe(Effect.provide(node)))
+
+it.effect("any number of jobs are stored in order, and a completion changes exactly its own", () =>
+  Effect.gen(function*() {
+    const sql = yield* SqlClient.SqlClient
+    const table = new JobTable(sql, "effect_queue", minute)
+    for (const count of [1, 2, 3, 5, 7, 9, 63, 64, 65, 130]) {
+      const [queue, ids] = [`queue ${count}`, Array.range(0, count).map(String)]
+      yield* sql.batch(table.insertions(ids.map((id) => ({ id, queue, element: "0" })), minute))
+      const { jobs } = yield* table.claim(queue, "waiting", "lock", ids.length, minute)
+      yield* sql.batch(table.completions(jobs.filter(({ id }) => id !== "0"), minute))
+      assert.deepStrictEqual(
+        yield* sql`SELECT id, state, acquired_by FROM effect_queue WHERE queue_name = ${queue} ORDER BY sequence`
+          .values,
+        ids.map((id) => id === "0" ? [id, "pending", "lock"] : [id, "completed", null])
+      )
+    }
+  }).pipe(Effect.provide(node)))
+
+it.effect("jobs are taken in the order of their offers, in a transaction or not", () =>
+  Effect.gen(function*() {
+    const [sql, jobs] = [yield* SqlClient.SqlClient, yield* PersistedQueue.make({ name: "jobs", schema: Schema.Int })]
+    yield* Effect.delay(Effect.all([jobs.offer(1), sql.withTransaction(jobs.offer(2)), jobs.offer(3)]), 300)
+    assert.deepStrictEqual(yield* Effect.replicateEffect(jobs.take(Effect.succeed), 3), [1, 2, 3])
   }).pipe(Effect.provide(node)))

@@ -1,10 +1,12 @@
 import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import { TestCluster } from "@effect-raft/testing"
-import { assert, it } from "@effect/vitest"
-import { Array, Duration, Effect, Fiber, Latch, Layer, Option, Tracer } from "effect"
+import { assert, it, vi } from "@effect/vitest"
+import { Array, Clock, Duration, Effect, Fiber, Latch, Layer, Option, Random, Schema, Tracer } from "effect"
 import { QueueWorker, Raft } from "effect-raft"
-import { frozenMember, member, offer, query, queue, stored, trigger } from "./Jobs.ts"
+import { PersistedQueue } from "effect/persistence"
+import { SqlClient, SqlError, Statement } from "effect/sql"
+import { frozenMember, member, offer, query, queue, queueOf, stored, trigger } from "./Jobs.ts"
 
 const ids = ["n1", "n2", "n3"]
 const node = (options: Raft.Options) =>
@@ -87,3 +89,119 @@ it.effect("jobs run, and a shutdown records their successes, while the test cloc
     yield* Effect.provide(Effect.replicateEffect(both, 3), workers(1, hasRun.open))
     assert.deepStrictEqual(yield* completed, [[6]])
   }).pipe(Effect.scoped, Effect.provide(frozenMember)))
+
+const together = { concurrency: "unbounded" } as const
+
+it.effect.each([3, 40])(
+  "%i queues that claim together each get their own jobs, once",
+  (count) =>
+    Effect.gen(function*() {
+      const queues = Array.makeBy(count, (at) => ({
+        queue: queueOf(`queue ${at}`),
+        jobs: Array.range(10 * at, 10 * at + 2 + at % 3),
+        runs: Array.empty<number>()
+      }))
+      for (const { queue, runs } of queues) {
+        yield* Layer.build(
+          QueueWorker.make({ queue, concurrency: 2, execute: (job) => Effect.sync(() => runs.push(job)) })
+        )
+      }
+      const offers = queues.flatMap(({ jobs, queue }) =>
+        jobs.map((job) => Effect.flatMap(queue, (to) => to.offer(job)))
+      )
+      yield* Effect.delay(Effect.all(offers, together), 100)
+      assert.deepStrictEqual(yield* Effect.delay(completed, 400), [[offers.length]])
+      for (const { jobs, runs } of queues) assert.sameMembers(runs, jobs)
+    }).pipe(Effect.scoped, Effect.provide(member))
+)
+
+it.effect("the entry that stores a job claims it for a waiting worker", () =>
+  Effect.gen(function*() {
+    yield* Layer.build(workers(1, Effect.sleep(1000)))
+    const before = yield* Effect.delay(lastIndex, 100)
+    yield* Effect.all([offer(1), offer(2), Effect.sleep(100)], together)
+    assert.deepStrictEqual(yield* query("SELECT attempts FROM effect_queue ORDER BY sequence"), [[1], [0]])
+    assert.strictEqual(yield* lastIndex, before + 1)
+  }).pipe(Effect.scoped, Effect.provide(member)))
+
+it.effect("of the offers with one ID, each queue keeps the first", () =>
+  Effect.gen(function*() {
+    const [a, b, id] = [yield* queueOf("a"), yield* queueOf("b"), { id: "same" }]
+    yield* Effect.all([a.offer(1, id), a.offer(2, id), b.offer(3, id), a.offer(4)], together)
+    yield* b.offer(5, id)
+    assert.deepStrictEqual(yield* stored, [1, 3, 4])
+  }).pipe(Effect.provide(member)))
+
+it.effect("large offers share writes of a bounded size", () =>
+  Effect.gen(function*() {
+    const [texts, before] = [yield* PersistedQueue.make({ name: "texts", schema: Schema.String }), yield* lastIndex]
+    yield* Effect.replicateEffect(texts.offer("€".repeat(16_000)), 45, together)
+    assert.deepStrictEqual(yield* query("SELECT count(*) FROM effect_queue"), [[45]])
+    assert.strictEqual((yield* lastIndex) - before, 5)
+  }).pipe(Effect.provide(member)))
+
+it.effect("an offer's own statement timeout or transformer applies to it, and to no other", () =>
+  Effect.gen(function*() {
+    const offers = [
+      Effect.provideService(offer(1), Sql.StatementTimeout, -1),
+      Effect.provideService(offer(2), Statement.CurrentTransformer, () => Effect.die("refused")),
+      offer(3)
+    ]
+    yield* Effect.forEach(offers, Effect.exit, together)
+    assert.deepStrictEqual(yield* stored, [3])
+  }).pipe(Effect.provide(member)))
+
+it.effect("a claim with an unknown outcome is undone, and leaves no job locked", () =>
+  Effect.gen(function*() {
+    const client = yield* SqlClient.SqlClient
+    const sql = client.withoutTransforms()
+    vi.spyOn(client, "withoutTransforms").mockReturnValue(sql)
+    yield* Effect.all([offer(1), offer(2)])
+    const [{ batch }, reason] = [sql, new SqlError.ConnectionError({ cause: "the response is lost" })]
+    const spy = vi.spyOn(sql, "batch")
+      .mockImplementationOnce((all) => Effect.andThen(batch(all), Effect.fail(new SqlError.SqlError({ reason }))))
+    yield* Layer.build(Layer.provide(workers(1), Layer.fresh(SqlQueue.layer())))
+    assert.deepStrictEqual(yield* Effect.delay(completed, 2000), [[2]])
+    assert.isNotEmpty(spy.mock.calls)
+  }).pipe(Effect.scoped, Effect.provide(member)))
+
+it.effect("no job waits beside an idle worker, wherever and whenever it is offered", () => {
+  const waits: Array<number> = []
+  const execute = (offeredAt: number) => Effect.map(Clock.currentTimeMillis, (now) => waits.push(now - offeredAt))
+  const offerTo = Effect.fnUntraced(function*(name: string) {
+    yield* Effect.sleep(5 * (yield* Random.nextIntBetween(0, 2)))
+    yield* (yield* queueOf(name)).offer(yield* Clock.currentTimeMillis)
+  })
+  // Each node works on one queue. Its spare workers must not hide the jobs that it offers to the other queues.
+  return TestCluster.scenario(
+    (options) =>
+      Layer.provideMerge(QueueWorker.make({ queue: queueOf(options.id), concurrency: 8, execute }), node(options)),
+    (cluster) =>
+      Effect.gen(function*() {
+        yield* Effect.andThen(cluster.network.change({ delay: [2, 2] }), Effect.sleep(1000))
+        for (let round = 0; round < 12; round++) {
+          const [own, other] = [ids[round % 3]!, ids[(round + 1) % 3]!]
+          yield* cluster.node(own).run(Effect.forEach([own, own, other], offerTo, together))
+          yield* Effect.sleep(300)
+        }
+        assert.lengthOf(waits, 3 * 12)
+        assert.isBelow(Math.max(...waits), 200)
+      })
+  )
+})
+
+it.effect("another process takes over a job that it has never seen waiting, as soon as the lock expires", () =>
+  TestCluster.scenario(
+    (options) =>
+      Layer.provideMerge(SqlQueue.layer({ lockExpiration: 4000 }), Sql.layer({ ...options, file: ":memory:" })),
+    (cluster) =>
+      Effect.gen(function*() {
+        const [n1, n2] = [cluster.node("n1"), cluster.node("n2")]
+        yield* Effect.forkChild(n1.run(Effect.flatMap(queue, ({ take }) => take(() => Effect.never))))
+        const taken = yield* Effect.forkChild(
+          n2.run(Effect.flatMap(queue, ({ take }) => take((job, { attempts }) => Effect.succeed({ job, attempts }))))
+        )
+        yield* Effect.all([Effect.sleep(2000), n1.run(offer(7)), n1.kill])
+        assert.deepStrictEqual(yield* Effect.timeout(Fiber.join(taken), 10_000), { job: 7, attempts: 2 })
+      })
+  ))

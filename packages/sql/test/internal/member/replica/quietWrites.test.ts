@@ -37,3 +37,23 @@ it.effect("a quiet write is applied early only for a reactive query or a remote 
     feed.isAwaited = true
     assert.isTrue(pipeline.isObserved(quiet))
   }))
+
+it.effect("neither a batch with one ordinary write nor a restore counts as quiet", () =>
+  Effect.map(start, ({ reactivity, reports, writes }) => {
+    for (const batch of [[quiet, ordinary, quiet], [quiet, quiet]]) {
+      writes.beforeApply?.(batch)
+      reactivity.invalidateUnsafe(["jobs"])
+    }
+    writes.beforeRestore?.()
+    reactivity.invalidateUnsafe(["jobs"])
+    assert.deepStrictEqual(reports, [false, true, false])
+  }))
+
+it.effect("a reactive query is not mistaken for a queue that has stopped", () =>
+  Effect.map(start, ({ pipeline, reactivity, writes }) => {
+    const stop = writes.watch("mails", () => {})
+    stop()
+    assert.isFalse(pipeline.isObserved(quiet))
+    reactivity.registerUnsafe(["jobs"], () => {})
+    assert.isTrue(pipeline.isObserved(quiet))
+  }))

@@ -46,3 +46,14 @@ it.each([
   }
   expect(hot.needsTurn(request, false)).toBe(isHot)
 })
+
+it("first conflicts of different rows on the same state leave them concurrent", () => {
+  const [hot, requests] = [new HotStatements(), ["a", "b", "c"].map(upsert)]
+  for (const [index, request] of requests.entries()) {
+    const transaction = new Transaction(false, { name: `t${index}`, conflicts: 0 })
+    transaction.base = 5
+    transaction.steps.push({ ...request, resultDigest: "" })
+    hot.onConflict(transaction, describeStatement(request))
+  }
+  expect(requests.map((request) => hot.needsTurn(request, false))).toEqual([false, false, false])
+})
