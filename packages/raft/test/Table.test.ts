@@ -229,3 +229,113 @@ it("is a value with a schema, `Equal`, `pipe` and inferred keys", () => {
   assert.deepStrictEqual([nested.entries, Table.due(Table.remove(tags, "c"), "byValue")], [[["d", 2]], 2])
   expectTypeOf(tags.pipe(Table.page("byValue", { limit: 1 })).next).toEqualTypeOf<readonly [number, string] | null>()
 })
+
+const keysOf = <K>(entries: Iterable<readonly [K, unknown]>) => Array.from(entries, ([key]) => key)
+
+it.effect("a table that a handler moves to another field gets the indexes of that field", () =>
+  Effect.gen(function*() {
+    const Reversed = Table.schema(Schema.String, Schema.Int, { indexes: { byValue: (value) => [-value] } })
+    const machine = yield* machineOf(Schema.Struct({ up: Tags, down: Reversed }), {
+      up: tags,
+      down: Table.empty(Reversed)
+    })
+    assert.strictEqual(Table.due((yield* machine.current).up, "byValue"), 1)
+    yield* machine.run(({ up }) => ({ up, down: up }))
+    const { down, up } = yield* machine.current
+    assert.deepStrictEqual(keysOf(Table.range(up, "byValue")), ["c", "a", "b"])
+    assert.deepStrictEqual(keysOf(Table.range(down, "byValue")), ["a", "b", "c"])
+  }))
+
+it.effect("a restore builds the indexes, and a command then indexes only the row that it changes", () =>
+  Effect.gen(function*() {
+    const indexed = new Set<number>()
+    const Watched = Table.schema(Schema.Int, Schema.Int, {
+      indexes: { byValue: (value, key) => (indexed.add(key), [value]) }
+    })
+    const machine = yield* machineOf(
+      Watched,
+      Table.fromIterable(Watched, Array.from({ length: 200 }, (_, n) => [n, n]))
+    )
+    yield* machine.restore(yield* machine.snapshot)
+    indexed.clear()
+    yield* machine.run(Table.set(7, -1))
+    assert.strictEqual(Table.due(yield* machine.current, "byValue"), -1)
+    assert.deepStrictEqual([...indexed], [7])
+  }))
+
+it.effect("an index has the row as it is stored, after its schema has normalized it", () =>
+  Effect.gen(function*() {
+    const Sizes = Table.schema(Schema.Int, Schema.Struct({ name: Schema.String }), {
+      indexes: { byFields: (row) => [Object.keys(row).length] }
+    })
+    const [machine, row] = [yield* machineOf(Sizes, Table.empty(Sizes)), { name: "a", undeclared: true }]
+    yield* machine.run(Table.set(1, row))
+    assert.deepStrictEqual([...Table.range(yield* machine.current, "byFields", { prefix: [1] })], [[1, { name: "a" }]])
+  }))
+
+it("the last row of a repeated key wins, however far apart the rows are", () => {
+  const shuffled = Array.from({ length: 9000 }, (_, n): [string, number] => [`k${n * 7919 % 2500}`, n])
+  for (const rows of [shuffled, shuffled.toSorted(([a], [b]) => Number(a > b) - Number(a < b))]) {
+    assert.deepStrictEqual(
+      [...Table.fromIterable(Tags, rows)],
+      [...new Map(rows)].toSorted(([a], [b]) => a < b ? -1 : 1)
+    )
+  }
+})
+
+it.each([0, 1, 4, 5, 50, 99, 100])(
+  "expiring %i of 100 rows updates each index, and leaves the old table whole",
+  (now) => {
+    const rows = Array.from(
+      { length: 100 },
+      (_, n): [number, Row] => [n, { tenant: "a", hash: n, until: 1 + n * 37 % 100 }]
+    )
+    const [before, kept] = [Table.fromIterable(Keys, rows), rows.filter(([, { until }]) => until! > now)]
+    const after = Table.expire(before, "byExpiry", { now })
+    assert.deepStrictEqual([...Table.range(after, "byHash")], kept)
+    assertMatches(after, kept, new SeededRandom(now))
+    assertMatches(before, rows, new SeededRandom(now))
+  }
+)
+
+it("expires no row whose primary key only prints like an expired one", () => {
+  const Part = Schema.Union([Schema.String, Schema.Int, Schema.BigInt])
+  const Mixed = Table.schema(Schema.Array(Part), Schema.Int, { indexes: { at: (at) => [at] } })
+  const table = Table.fromIterable(Mixed, [[[1], 1], [["1"], 2], [[1n], 3], [["number 1"], 4]])
+  assert.deepStrictEqual(keysOf(Table.range(Table.expire(table, "at", { now: 1 }), "at")), [["1"], [1n], ["number 1"]])
+})
+
+it("a backward page stays in its range although its cursor lies beyond it", () => {
+  const { entries } = Table.page(tags, "byValue", { to: [2], cursor: [2, "b"], isBackwards: true, limit: 5 })
+  assert.deepStrictEqual(entries, [["c", 1]])
+})
+
+it("modifying a missing row changes nothing", () => {
+  assert.deepStrictEqual([...Table.modify(tags, "z", () => 1)], [...tags])
+})
+
+describe("several unique indexes", () => {
+  const User = Schema.Struct({ mail: Schema.NullOr(Schema.String), path: Schema.NonEmptyArray(Schema.String) })
+  const Users = Table.schema(Schema.Int, User, {
+    indexes: { all: () => [], byMail: ({ mail }) => mail === null ? undefined : [mail], byPath: ({ path }) => path },
+    unique: ["byMail", "byPath"]
+  })
+  const users = Table.fromIterable(Users, [
+    [0, { mail: "a", path: ["x", "y"] }],
+    [1, { mail: null, path: ["z"] }],
+    [2, { mail: "b", path: ["w"] }]
+  ])
+
+  it.each<[string, typeof User.Type, unknown]>([
+    ["reject a taken key in the first", { mail: "a", path: ["w"] }, { index: "byMail", key: 0 }],
+    ["check the second if the row keeps its first key", { mail: "b", path: ["z"] }, { index: "byPath", key: 1 }],
+    ["check the second if the first omits the row", { mail: null, path: ["x", "y"] }, { index: "byPath", key: 0 }],
+    ["accept a second omitted row", { mail: null, path: ["w"] }, undefined],
+    ["accept the start of a taken key", { mail: "", path: ["x"] }, undefined],
+    ["accept a key that differs only in its last part", { mail: "b", path: ["x", "z"] }, undefined]
+  ])("%s", (_, row, conflict) => {
+    for (const result of [Table.trySet(users, 2, row), Table.tryModify(users, 2, () => row)]) {
+      assert.deepStrictEqual(Result.getOrUndefined(Result.flip(result)), conflict)
+    }
+  })
+})
