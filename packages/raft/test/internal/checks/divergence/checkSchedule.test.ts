@@ -114,3 +114,20 @@ it("a slow member's hash is charged although a later check has been answered", (
   schedule.charge("n2", 7, 2500, 0)
   assert.strictEqual(schedule.dueAt(9, () => true), 200_000)
 })
+
+it("members that hash concurrently do not add up, and a removed member delays no check", () => {
+  const schedule = new CheckSchedule()
+  for (const [id, took] of [["n1", 1000], ["n2", 1000], ["n3", 2500]] as const) schedule.charge(id, 7, took, 0)
+  assert.strictEqual(schedule.dueAt(9, () => true), 200_000)
+  schedule.retain(["n1", "n2"])
+  assert.strictEqual(schedule.dueAt(9, () => true), 50_000)
+})
+
+it("an urgent check ignores the budget, and the next one respects it again", () => {
+  const schedule = new CheckSchedule()
+  schedule.charge("n1", 7, 2500, 0)
+  schedule.isUrgent = true
+  assert.strictEqual(schedule.dueAt(8, () => true), 0)
+  schedule.onRequested(8, 0)
+  assert.strictEqual(schedule.dueAt(9, () => true), 200_000)
+})
