@@ -339,3 +339,10 @@ describe("several unique indexes", () => {
     }
   })
 })
+
+it("the functions of `SortedMap` update the indexes of a table", () => {
+  assert.strictEqual(Table.due(tags, "byValue"), 1)
+  const changed = SortedMap.set(SortedMap.remove(tags, "c"), "d", 0)
+  assert(Schema.is(Tags)(changed))
+  assert.deepStrictEqual(keysOf(Table.range(changed, "byValue")), ["d", "a", "b"])
+})

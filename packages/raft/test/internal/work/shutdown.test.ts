@@ -15,10 +15,11 @@ const timeToStop = Effect.fnUntraced(function*(...workers: ReadonlyArray<Effect.
     Effect.provideService(WorkerGroup.Current, group),
     Effect.andThen(Effect.delay(group.stopBefore(Effect.void), 100)),
     Effect.scoped,
-    Effect.timed
+    Effect.timed,
+    Effect.provide(RunningClock.layer)
   )
   return Duration.toMillis(time) - 100
-}, Effect.provide(RunningClock.layer))
+})
 
 it.effect("workers that hang share one timeout", () =>
   Effect.map(timeToStop(working(Effect.never), working(Effect.never)), (time) => assert.strictEqual(time, timeout)))

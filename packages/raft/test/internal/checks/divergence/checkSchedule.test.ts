@@ -1,10 +1,11 @@
 /** Tests when a node requests state hashes from its peers, which never respond, and that it is idle in between. */
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Option } from "effect"
 import * as Text from "effect-raft/shared/Text"
 import { TestClock } from "effect/testing"
 import { CheckSchedule } from "../../../../src/internal/checks/divergence/checkSchedule.ts"
 import { DivergenceCheck, type Options } from "../../../../src/internal/checks/divergence/divergenceCheck.ts"
+import { type Message, messages } from "../../../../src/internal/checks/divergence/hashMessages.ts"
 import { EngineClock } from "../../../../src/internal/primitives/engineClock.ts"
 import { membership } from "../../../fixtures/Nodes.ts"
 
@@ -131,3 +132,47 @@ it("an urgent check ignores the budget, and the next one respects it again", () 
   schedule.onRequested(8, 0)
   assert.strictEqual(schedule.dueAt(9, () => true), 200_000)
 })
+
+/** Starts a new node, and plays the part of n2. */
+const startWithPeer = Effect.fnUntraced(function*(options: Partial<Options>) {
+  const sent: Array<Message> = []
+  let listener: Parameters<Options["notes"]["listen"]>[0] = () => {}
+  const notes: Options["notes"] = {
+    send: (to, note) => to !== "n2" || sent.push(Option.getOrThrow(messages.read(note))) > 0,
+    listen: (each) => void (listener = each)
+  }
+  const { reach } = yield* start({ lastAtStart: 0, notes, ...options })
+  const receive = (message: Message) =>
+    Effect.andThen(Effect.sync(() => listener(messages.write(message), "n2", false)), TestClock.adjust(500))
+  return { reach, receive, sent }
+})
+
+it.effect.each([true, false])(
+  "a node answers a ping only if it applies entries: %s",
+  (isApplying) =>
+    Effect.gen(function*() {
+      const { receive, sent } = yield* startWithPeer({ isApplying: () => isApplying })
+      yield* receive("ping")
+      assert.deepStrictEqual(sent, isApplying ? ["pong"] : [])
+    })
+)
+
+it.effect("a node reports that its state has no hash, so that no member waits for one", () =>
+  Effect.gen(function*() {
+    const { reach, receive, sent } = yield* startWithPeer({
+      keep: () => ({ form: "a", bytes: () => assert.fail("invalid") })
+    })
+    yield* Effect.andThen(reach(3), receive({ after: 3 }))
+    assert.deepStrictEqual(sent, [{ after: 3, parts: [], took: 0 }])
+  }))
+
+it.effect("a leader starts no check while a member hashes, and resumes when that member falls silent", () =>
+  Effect.gen(function*() {
+    let last = 1
+    const { reach, receive, sent } = yield* startWithPeer({ leaderLastIndex: () => last })
+    yield* Effect.andThen(reach(1), receive({ hashing: 1 }))
+    yield* Effect.andThen(reach(last = 2), Effect.replicateEffect(receive({ hashing: 1 }), 10))
+    assert.notDeepInclude(sent, { after: 2 })
+    yield* TestClock.adjust(2000)
+    assert.deepInclude(sent, { after: 2 })
+  }))
