@@ -56,5 +56,12 @@ export const work: ReadonlyArray<Row> = [
     find: "at > last",
     replace: "at >= last",
     removes: "rejects a late claim of a finished occurrence"
+  },
+  {
+    name: "claims-read-another-queues-rows",
+    file: "sql/sharedWrite.ts",
+    find: "statements.length * (claims.push(statements) - 1)",
+    replace: "claims.push(statements) - 1",
+    removes: "gives each queue of a shared write the rows of its own claim"
   }
 ]
