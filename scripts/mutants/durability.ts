@@ -10,6 +10,14 @@ export const durability: ReadonlyArray<Row> = [
     removes: "holds a message until the write it depends on is durable"
   },
   {
+    name: "unreadable-entries-never-replaced",
+    file: "raft/catchUpFallback.ts",
+    find: "inbox.unreadable(member, from)",
+    replace: "void inbox",
+    removes: "sends a snapshot in place of entries that the leader cannot read",
+    test: "packages/raft/test/internal/driver/catchUpFallback.test.ts"
+  },
+  {
     name: "durable-before-fsync",
     file: "raft/logWriter.ts",
     find: "const written = ",

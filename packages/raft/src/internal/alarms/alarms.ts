@@ -16,7 +16,7 @@ export interface Alarm {
   /**
    * The kind of alarm. Newer versions may add kinds.
    *
-   * - `disk`: a disk has lost data.
+   * - `disk`: a disk has lost data, or could not be read.
    * - `command`: a command handler threw, which is a bug in the application.
    * - `state`: the states of the nodes have diverged.
    * - `replay`: after a restart, the handlers compute a different state, or may have done so.

@@ -9,14 +9,15 @@ import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
+import * as Backoff from "../../shared/Backoff.ts"
 import * as Text from "../../shared/Text.ts"
 import type { Storage, StorageError } from "../../Storage.ts"
 
 const Sections = Schema.fromJsonString(Schema.Record(Schema.String, Schema.Unknown))
 const decode = Schema.decodeUnknownOption(Sections)
 
-/** How long history writes may be deferred, in milliseconds. */
-const delay = 1000
+/** How long history writes may be deferred, in milliseconds. The delay grows while writes fail. */
+const delay = { first: 1000, longest: 60_000 }
 
 /** The storage accepts only strings smaller than this. */
 const maxBytes = 256 * 1024
@@ -36,6 +37,8 @@ export class OperatorStore {
   private readonly flushLater = Latch.makeUnsafe()
   private readonly writing = Semaphore.makeUnsafe(1)
   private isFlushed = true
+  /** The number of consecutive failed writes. */
+  private failures = 0
   /** Whether the store has been written since this node started. */
   private hasWritten = false
   /** Whether the stored string could not be parsed. */
@@ -86,15 +89,22 @@ export class OperatorStore {
     if (this.isFlushed) return Effect.void
     this.isFlushed = true
     this.hasWritten = true
-    return this.storage.keepAlarms?.(this.serialize()) ?? Effect.void
+    return Effect.tapError(
+      Effect.map(this.storage.keepAlarms?.(this.serialize()) ?? Effect.void, () => void (this.failures = 0)),
+      () =>
+        Effect.sync(() => {
+          this.failures++
+          this.writeLater({})
+        })
+    )
   }).pipe((write) => this.writing.withPermit(write), Effect.uninterruptible)
 
-  /** Writes pending changes to disk. An error is logged and does not stop the node. */
+  /** Writes pending changes to disk. A failed write is logged and retried later, and does not stop the node. */
   readonly flush: Effect.Effect<void> = Effect.catch(
     this.store,
     ({ message }) =>
       Effect.logWarning(
-        `could not persist the alarms and the history, so they will be lost when this node stops: ${message}`
+        `could not persist the alarms and the history, so they are lost if this node stops before a retry succeeds: ${message}`
       )
   )
 
@@ -107,7 +117,10 @@ export class OperatorStore {
       Effect.andThen(
         Effect.raceFirst(
           Effect.suspend(() => this.flushNow.await),
-          Effect.andThen(Effect.suspend(() => this.flushLater.await), Effect.sleep(delay))
+          Effect.andThen(
+            Effect.suspend(() => this.flushLater.await),
+            () => Effect.sleep(Backoff.after(delay, this.failures))
+          )
         ),
         this.flush
       )

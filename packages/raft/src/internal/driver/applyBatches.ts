@@ -18,7 +18,7 @@ export const maxWorkMillis = 5
 const targetBatchMillis = maxWorkMillis / 2
 
 export class ApplyBatches {
-  private readonly storage: Storage["Service"]
+  private readonly storage: Pick<Storage["Service"], "read">
   private readonly tail: LogCache
   /** The current batch size in bytes. `pace` adapts it so that a batch takes about `targetBatchMillis`. */
   private batchBytes = 1
@@ -29,7 +29,7 @@ export class ApplyBatches {
   /** The last batch, if it ended early. */
   private unfinished: Entries.Entries | undefined
 
-  constructor(storage: Storage["Service"], tail: LogCache) {
+  constructor(storage: Pick<Storage["Service"], "read">, tail: LogCache) {
     this.storage = storage
     this.tail = tail
   }

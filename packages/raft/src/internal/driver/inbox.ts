@@ -49,6 +49,7 @@ export class Inbox {
   private newestApplied: Index = 0
   private taken: (SnapshotTaken & { readonly index: Index; readonly isFailed?: boolean }) | undefined
   private readonly entriesUnsent = new Map<NodeId, Index>()
+  private readonly entriesUnreadable = new Map<NodeId, Index>()
   private readonly chunksUnsent = new Map<NodeId, number>()
   private readonly peersDown = new Set<NodeId>()
 
@@ -105,6 +106,12 @@ export class Inbox {
     this.wake()
   }
 
+  /** Reports that the entries for `to`, starting at `from`, cannot be read. */
+  readonly unreadable = (to: NodeId, from: Index): void => {
+    this.entriesUnreadable.set(to, from)
+    this.wake()
+  }
+
   /** Reports that the chunks for `to`, starting at `offset`, were not sent. */
   readonly chunkUnsent = (to: NodeId, offset: number): void => {
     this.chunksUnsent.set(to, Math.min(offset, this.chunksUnsent.get(to) ?? offset))
@@ -133,10 +140,14 @@ export class Inbox {
     if (this.newestWrite > 0) inputs.push({ _tag: "Persisted", now, write: this.newestWrite })
     if (this.newestApplied > 0) inputs.push({ _tag: "Applied", now, index: this.newestApplied })
     // Check the sizes first, because iterating or clearing even an empty map allocates.
-    if (this.entriesUnsent.size + this.chunksUnsent.size > 0) {
+    if (this.entriesUnsent.size + this.entriesUnreadable.size + this.chunksUnsent.size > 0) {
       for (const [to, from] of this.entriesUnsent) inputs.push({ _tag: "Unsent", now, to, from })
+      for (const [to, from] of this.entriesUnreadable) {
+        inputs.push({ _tag: "Unsent", now, to, from, isUnreadable: true })
+      }
       for (const [to, offset] of this.chunksUnsent) inputs.push({ _tag: "ChunkUnsent", now, to, offset })
       this.entriesUnsent.clear()
+      this.entriesUnreadable.clear()
       this.chunksUnsent.clear()
     }
     if (this.taken !== undefined) inputs.push({ _tag: "SnapshotTaken", now, ...this.taken })

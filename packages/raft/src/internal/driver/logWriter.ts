@@ -71,6 +71,11 @@ export const make = ({ beforeInstall, clock, inBackground, onPersisted, onTimed,
       if (waiting.length > 0) tasks.start()
     },
     busySince: () => busySince,
-    run: Effect.onInterrupt(tasks.run, () => Effect.ignore(Effect.suspend(() => writeAll() ?? Effect.void)))
+    run: Effect.onInterrupt(tasks.run, () =>
+      Effect.catch(
+        Effect.suspend(() => writeAll() ?? Effect.void),
+        ({ message }) =>
+          Effect.logWarning(`the last write before the node stopped has failed. Check this disk: ${message}`)
+      ))
   }
 }

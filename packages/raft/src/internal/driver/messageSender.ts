@@ -28,12 +28,14 @@ export interface MessageSender {
 export interface Options {
   readonly maxMessageBytes: number
   readonly maxHeldMessages: number
-  readonly storage: Storage["Service"]
+  readonly storage: Pick<Storage["Service"], "read">
   readonly tail: LogCache
   readonly connection: Pick<Connection, "send">
   readonly chunks: ChunkSender
   readonly isWitness: (id: NodeId) => boolean
   readonly unsent: (to: NodeId, from: Index) => void
+  /** Handles a failed read. The next read for that member waits for it. */
+  readonly onUnreadable: (to: NodeId, from: Index, last: Index) => Effect.Effect<void>
 }
 
 const isSame = (left: ReadonlyArray<Run>, right: ReadonlyArray<Run>): boolean =>
@@ -80,17 +82,18 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     const from = message.previous.index + 1
     if (reading.has(to)) return unsent(to, from)
     reading.add(to)
+    const last = Math.min(message.last, tail.start - 1)
     fork(
-      storage.read(from, Math.min(message.last, tail.start - 1), maxMessageBytes).pipe(
-        Effect.tap((entries) => {
+      storage.read(from, last, maxMessageBytes).pipe(
+        Effect.map((entries) => {
           const sent = sendPart(to, message, entries)
           if (sent !== undefined && sent < message.last) unsent(to, sent + 1)
-          return Effect.void
         }),
-        // Treat a read error as unsent entries. If the disk has failed, the next write stops the node.
-        Effect.catch(() => Effect.sync(() => unsent(to, from))),
-        Effect.ensuring(Effect.sync(() => reading.delete(to))),
-        Effect.asVoid
+        Effect.catch(() => {
+          unsent(to, from)
+          return options.onUnreadable(to, from, last)
+        }),
+        Effect.ensuring(Effect.sync(() => reading.delete(to)))
       )
     )
   }

@@ -159,7 +159,7 @@ export const run = Effect.fnUntraced(function*(options: Options) {
     if (stuck === undefined || entry === undefined) continue
     if (entry.position.index !== slow) [slow, next] = [entry.position.index, entry.position.index + 1]
     while (next <= commit() && stuck.current()?.position.index === slow) {
-      // A failed read is retried at the next poll. The applier reports storage errors.
+      // A failed read has raised an alarm (`logReads.ts`), and is repeated at the next poll.
       const entries = tail.read(next, commit(), maxReadBytes) ?? (yield* Effect.orElseSucceed(
         storage.read(next, Math.min(commit(), tail.start - 1), maxReadBytes),
         () => undefined

@@ -32,6 +32,7 @@ import type { Proposals } from "../commands/proposals.ts"
 import * as Deduplicate from "../commands/sessions/deduplicate.ts"
 import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
+import * as LogReads from "../driver/logReads.ts"
 import * as Loop from "../driver/loop.ts"
 import { ignoredBootstrapWarning, PeerHandshake, peersOf } from "../driver/peers/peerHandshake.ts"
 import { serviceKinds } from "../driver/peers/serviceKinds.ts"
@@ -224,7 +225,7 @@ const watchStuck = (
     parts,
     alarms,
     record,
-    storage,
+    storage: { read: LogReads.make({ alarms, current }, storage) },
     tail,
     commit: () => current.state.commit,
     snapshot: () => current.state.snapshot.index,

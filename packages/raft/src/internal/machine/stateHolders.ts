@@ -28,8 +28,9 @@ export const respondingFollowers = (
   if (!isLeader(state)) return []
   const { log, now, role, settings } = state
   return role.progress
-    .filter(({ heardAt, id, match }) =>
-      !isWitness(Log.membership(log), id) && now - heardAt < settings.electionTimeout && match >= log.boundary.index
+    .filter(({ heardAt, id, match, mode }) =>
+      !isWitness(Log.membership(log), id) && now - heardAt < settings.electionTimeout && match >= log.boundary.index &&
+      mode !== "snapshot"
     )
     .map(({ id, readiness }) => ({ id, isBlocked: FollowerStatus.obstacleOf(readiness) === "Release" }))
 }

@@ -206,6 +206,21 @@ describe("the alarms of a node", () => {
       }
     }))
 
+  it.effect("are written again with backoff after a failed write", () =>
+    Effect.gen(function*() {
+      const error = new StorageError({ reason: new Failed({ operation: "write", path: "alarms", cause: "EIO" }) })
+      const attempts: Array<string> = []
+      const keepAlarms = (text: string) => attempts.push(text) < 3 ? Effect.fail(error) : Effect.void
+      const { alarms, store } = yield* make({ storage: { keepAlarms } })
+      yield* Effect.forkChild(store.run, { startImmediately: true })
+      alarms.raise("disk", "n1", "lost")
+      yield* TestClock.adjust(5000)
+      assert.lengthOf(attempts, 2)
+      yield* TestClock.adjust(100_000)
+      assert.lengthOf(attempts, 3)
+      assert.include(attempts[2], "lost")
+    }))
+
   it.effect("work if the storage does not support them or fails", () =>
     Effect.gen(function*() {
       const reason = new Failed({ operation: "write", path: "alarms", cause: new Error("the disk is full") })

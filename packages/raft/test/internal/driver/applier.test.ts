@@ -75,7 +75,14 @@ const make = Effect.fnUntraced(function*(
   const counting = { machine: { ...machine, ...more }, ...node }
   const applier: Applier = new Applier({
     current: {
-      state: { commit: 0, log: Log.empty(), term: 0, snapshot: { ...Log.empty().boundary, size: 0, checksum: 0 } }
+      state: {
+        id: "n1",
+        durability: { durable: 0 },
+        commit: 0,
+        log: Log.empty(),
+        term: 0,
+        snapshot: { ...Log.empty().boundary, size: 0, checksum: 0 }
+      }
     },
     takeSnapshot: Effect.void,
     machine: new SessionStateMachine(counting),

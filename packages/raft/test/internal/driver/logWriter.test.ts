@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
-import { Clock, Effect, Fiber } from "effect"
+import { Clock, Effect, Fiber, Logger } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
+import { Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import * as LogWriter from "../../../src/internal/driver/logWriter.ts"
 import { EngineClock } from "../../../src/internal/primitives/engineClock.ts"
@@ -30,4 +31,23 @@ it.effect("a closing node finishes its in-flight and queued writes", () =>
 
     assert.isDefined(closing.pollUnsafe())
     assert.deepStrictEqual(written, [1, 2])
+  }))
+
+it.effect("a closing node logs the failure of its last write", () =>
+  Effect.gen(function*() {
+    const lines: Array<unknown> = []
+    const error = new StorageError({ reason: new Failed({ operation: "write", path: "log", cause: "EIO" }) })
+    const writer = LogWriter.make({
+      storage: { ...yield* MemoryStorage.make(MemoryStorage.makeDisk()), write: () => Effect.fail(error) },
+      clock: new EngineClock(yield* Clock.Clock),
+      inBackground: () => false,
+      onPersisted: () => {},
+      onTimed: () => {}
+    })
+    const logged = Effect.provide(writer.run, Logger.layer([Logger.make(({ message }) => lines.push(message))]))
+    const running = yield* Effect.forkChild(logged, { startImmediately: true })
+    yield* TestClock.adjust(1)
+    writer.push(1, { boundary: undefined, entries: undefined, hardState: undefined, truncateAfter: undefined })
+    yield* Fiber.interrupt(running)
+    assert.include(lines.join(), "write failed on log: EIO")
   }))

@@ -43,7 +43,14 @@ const make = Effect.fnUntraced(function*(disk: Partial<Storage["Service"]>, acce
     }
   }
   const onUnsent = (_: string, from: number) => void unsent.push(from)
-  const chunks = yield* ChunkSender.make({ clock: { now: () => 0 }, storage, connection, unsent: onUnsent })
+  const onUnreadable = () => Effect.void
+  const chunks = yield* ChunkSender.make({
+    clock: { now: () => 0 },
+    storage,
+    connection,
+    unsent: onUnsent,
+    onUnreadable
+  })
   const sender = yield* MessageSender.make({
     maxMessageBytes: 30,
     maxHeldMessages: 10,
@@ -52,7 +59,8 @@ const make = Effect.fnUntraced(function*(disk: Partial<Storage["Service"]>, acce
     connection,
     chunks,
     isWitness: () => false,
-    unsent: onUnsent
+    unsent: onUnsent,
+    onUnreadable
   })
   return { arrived, parts, sender, tail, unsent }
 })

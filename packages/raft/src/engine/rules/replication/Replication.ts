@@ -53,8 +53,10 @@ export const afterAcceptance = (
 ): Progress.Progress => {
   const hasAdvanced = match > progress.match
   // Probing ends only when the member acknowledges the probed entry. A snapshot transfer ends only when the member has
-  // the last compacted entry.
-  const isReached = progress.mode === "probe" ? match >= progress.next - 1 : match >= log.boundary.index
+  // the last compacted entry, and the entry that it needed, which may be unreadable instead.
+  const isReached = progress.mode === "probe"
+    ? match >= progress.next - 1
+    : match >= Math.max(log.boundary.index, progress.next)
   const isMatchKnown = isReached || progress.mode === "replicate"
   return {
     ...Progress.hear(progress, sequence, now),
@@ -84,13 +86,16 @@ const afterRejection = (state: State, progress: Progress.Progress, reply: Append
 }
 
 /** Handles entries that the transport did not send. They are resent after the next heartbeat response. */
-export const onUnsent = (state: State<Leader>, { from, to }: Unsent): Next =>
-  next(
+export const onUnsent = (state: State<Leader>, unsent: Unsent): Next => {
+  if (unsent.isUnreadable === true) return SnapshotSending.onUnreadable(state, unsent)
+  const { from, to } = unsent
+  return next(
     Roles.updateMember(state, to, (progress) =>
       from >= progress.next || progress.mode === "snapshot"
         ? progress
         : { ...Progress.probe(progress, from), waiting: true })
   )
+}
 
 // ---- sending ----
 

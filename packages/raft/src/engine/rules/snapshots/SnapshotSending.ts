@@ -1,5 +1,5 @@
 /**
- * Sends a snapshot to a member whose next entries have been compacted (§5.1, figure 5.3).
+ * Sends a snapshot to a member whose next entries are compacted or unreadable (§5.1, figure 5.3).
  *
  * Chunks are pipelined within a window. The member reports how many contiguous bytes it has received and how many are
  * durable, and the window advances with the durable bytes. A gap means that a chunk was lost; the leader then sends one
@@ -8,7 +8,7 @@
  * A member that already has part of the same snapshot, possibly from an earlier leader, receives only the rest. It
  * acknowledges the complete snapshot with an `AppendReply` for the last included entry.
  */
-import type { ChunkUnsent } from "../../data/Input.ts"
+import type { ChunkUnsent, Unsent } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
 import type { NodeId } from "../../data/LogPosition.ts"
 import * as Membership from "../../data/membership/Membership.ts"
@@ -19,8 +19,9 @@ import { hear, type Progress, type Sending } from "../../data/Progress.ts"
 import type { Leader, State } from "../../data/State.ts"
 import * as Roles from "../election/Roles.ts"
 
-/** Whether the member needs a compacted entry. */
-export const isNeeded = ({ log }: State, progress: Progress): boolean => progress.next <= log.boundary.index
+/** Whether the member needs a compacted entry, or is receiving the snapshot in place of unreadable entries. */
+export const isNeeded = ({ log }: State, progress: Progress): boolean =>
+  progress.next <= log.boundary.index || progress.mode === "snapshot"
 
 /** The snapshot to send to `id`. A witness has no state, so it gets an empty snapshot. */
 const snapshotFor = ({ log, snapshot }: State, id: NodeId): Log.Snapshot =>
@@ -46,6 +47,16 @@ const newSending = (index: number, now: number): Sending => ({
   movedAt: now,
   sentIn: 0
 })
+
+/**
+ * Starts a transfer in place of unreadable entries, if the member still needs them and the snapshot includes the first.
+ */
+export const onUnreadable = (state: State<Leader>, { from, to }: Unsent): Next =>
+  next(Roles.updateMember(state, to, (progress) => {
+    const { index } = state.snapshot
+    if (progress.mode === "snapshot" || from <= progress.match || from > index) return progress
+    return { ...progress, mode: "snapshot", next: from, waiting: true, sending: newSending(index, state.now) }
+  }))
 
 /** Sends the chunks that fit in the window, and an empty chunk if a heartbeat is due. */
 export const sendSnapshot = (state: State<Leader>, progress: Progress, outputs: Array<Output>): Progress => {

@@ -142,7 +142,12 @@ export class TiedState {
     yield* Effect.ensuring(files.write(name, bytes), release)
     const stored = record?.read("tiedFiles")
     const names = [...new Set([...isNameList(stored) ? stored : [], name])]
-    for (const old of names.slice(0, -maxFiles)) yield* Effect.ignore(files.remove(old))
+    for (const old of names.slice(0, -maxFiles)) {
+      yield* Effect.catch(
+        files.remove(old),
+        ({ message }) => Effect.logWarning(`could not delete ${old}.state: ${message}`)
+      )
+    }
     record?.write({ tiedFiles: names.slice(-maxFiles) })
     yield* Effect.logWarning(
       `no majority agrees on the state, so this node has stored its own as ${name}.state before a snapshot replaces ` +

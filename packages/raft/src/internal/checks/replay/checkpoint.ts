@@ -11,6 +11,7 @@ import { SnapshotUnsupported } from "../../../StateMachine.ts"
 import type { NamedFiles } from "../../../Storage.ts"
 import type { TypedMachine } from "../../machine/typedMachine.ts"
 import { messageOf } from "../../primitives/defects.ts"
+import { withRetries } from "../../primitives/readRetries.ts"
 
 const names = ["checkpoint-a", "checkpoint-b"] as const
 
@@ -36,19 +37,22 @@ export const save = (
     )
   )
 
+const checksumOf = (files: NamedFiles, name: string) =>
+  Stream.runFold(files.read(name), () => 0, (sum, chunk) => crc32(chunk, sum))
+
 /** Replaces the state with the checkpoint. If that is impossible, leaves the state unchanged and returns the reason. */
 export const load = (
   files: NamedFiles,
   { checksum, name }: Checkpoint,
   typed: Pick<TypedMachine, "replace">
 ): Effect.Effect<string | undefined> =>
-  Stream.runFold(files.read(name), () => 0, (sum, chunk) => crc32(chunk, sum)).pipe(
+  withRetries("the checkpoint", () => checksumOf(files, name), () => true).pipe(
     Effect.flatMap((found) =>
       found === checksum
         ? Effect.as(typed.replace(files.read(name)), undefined)
         : Effect.succeed<string | undefined>(`the file ${name} is missing or was replaced`)
     ),
-    Effect.catch(({ message }) => Effect.succeed(message)),
+    Effect.catch(({ message }) => Effect.as(Effect.logWarning(`could not read the checkpoint: ${message}`), message)),
     Effect.catchDefect((cause) =>
       cause instanceof SnapshotUnsupported ? Effect.succeed(cause.detail) : Effect.die(cause)
     )
@@ -59,4 +63,7 @@ export const isNewer = (failure: string): boolean => /has state version \d+, but
 
 /** Deletes all checkpoints but `kept`. After a failure, the next start tries again. */
 export const prune = (files: NamedFiles, kept: Checkpoint | undefined): Effect.Effect<void> =>
-  Effect.ignore(Effect.forEach(names.filter((name) => name !== kept?.name), (name) => files.remove(name)))
+  Effect.catch(
+    Effect.forEach(names.filter((name) => name !== kept?.name), (name) => files.remove(name), { discard: true }),
+    ({ message }) => Effect.logWarning(`could not delete an old checkpoint: ${message}`)
+  )

@@ -22,6 +22,7 @@ import { snapshotBytes, type SnapshotTaken, type Storage, type StorageError } fr
 import { uncheckedSnapshot } from "../../checks/replay/replayAdvice.ts"
 import type { ApplyTarget, Taken } from "../../machine/applyTarget.ts"
 import { messageOf } from "../../primitives/defects.ts"
+import { withRetries } from "../../primitives/readRetries.ts"
 import { SnapshotBackpressure } from "./snapshotBackpressure.ts"
 
 export interface SaveAndRestore {
@@ -78,6 +79,11 @@ const backoffLimits = { first: 1000, longest: 60_000 }
 
 const capture = (machine: Options["machine"], rejection: string | undefined): Effect.Effect<Taken> =>
   rejection === undefined ? machine.snapshot : Effect.die(new SnapshotUnavailable({ reason: rejection }))
+
+const bytesOf = (storage: Options["storage"], snapshot: Snapshot, isWanted: () => boolean) =>
+  snapshotBytes({
+    readSnapshot: (...range) => withRetries("the snapshot", () => storage.readSnapshot(...range), isWanted)
+  }, snapshot)
 
 const describeFailure = (index: Index, failure: string): string =>
   failure === uncheckedSnapshot
@@ -139,7 +145,7 @@ export const make = Effect.fnUntraced(
       skip: onFailed,
       restore: (snapshot, isWanted) => {
         if (isWithoutState(snapshot)) return Effect.succeed(true)
-        const restored = machine.restore(snapshotBytes(storage, snapshot))
+        const restored = machine.restore(bytesOf(storage, snapshot, isWanted))
         return spans.ofSnapshot("restoreSnapshot", snapshot.index, restored).pipe(
           Effect.as(true),
           Effect.catch((error) => isWanted() ? Effect.fail(error) : Effect.succeed(false)),

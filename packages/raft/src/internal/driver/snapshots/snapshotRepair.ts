@@ -15,6 +15,7 @@ import * as Checksum from "../../../shared/Checksum.ts"
 import type { Storage, StorageError } from "../../../Storage.ts"
 import type { Alarms } from "../../alarms/alarms.ts"
 import type { Parts as RebuildParts } from "../../checks/repair/rebuild.ts"
+import { withRetries } from "../../primitives/readRetries.ts"
 
 export interface Options {
   readonly storage: Pick<Storage["Service"], "readSnapshot">
@@ -34,11 +35,13 @@ export class SnapshotRepair {
     this.#options = options
   }
 
-  /** Like `Storage.readSnapshot`, but a failure starts the repair. */
+  /** Like `Storage.readSnapshot`, but retries, and starts the repair if the read still fails. */
   readonly readSnapshot: Options["storage"]["readSnapshot"] = (snapshot, offset, length) =>
     Effect.suspend(() => {
-      const read = this.#options.storage.readSnapshot(snapshot, offset, length)
-      return this.#isStored(snapshot) ? Effect.tapError(read, (error) => this.#onFailure(snapshot, error)) : read
+      const read = () => this.#options.storage.readSnapshot(snapshot, offset, length)
+      const isStored = () => this.#isStored(snapshot)
+      if (!isStored()) return read()
+      return Effect.tapError(withRetries("the snapshot", read, isStored), (error) => this.#onFailure(snapshot, error))
     })
 
   /** Whether the snapshot is current and durable. Reads of any other snapshot can fail on a healthy disk. */
@@ -63,9 +66,13 @@ export class SnapshotRepair {
     return this.#unreadable !== undefined && isSameSnapshot(this.#options.current.state.snapshot, this.#unreadable)
   }
 
+  awaitsRepair(index: Index): boolean {
+    return this.#needsRepair && this.#unreadable?.index === index
+  }
+
   /** Fails if the snapshot at `index` awaits repair. Without new entries, a snapshot request returns that snapshot. */
   checkReadable(index: Index): Effect.Effect<void, Unknown> {
-    if (!this.#needsRepair || this.#unreadable?.index !== index) return Effect.void
+    if (!this.awaitsRepair(index)) return Effect.void
     const reason = `the snapshot at entry ${index} could not be read, and is replaced once a later entry is committed`
     return Effect.fail(new Unknown({ position: undefined, reason }))
   }

@@ -51,6 +51,25 @@ const heartbeat = (state: State.State) => timer(state, state.now + 75)
 const polled = receiveMessage(leads(), rejection("n2", 2))
 const sending = receiveMessage(polled[0], has(0))[0]
 
+describe("a member that needs unreadable entries", () => {
+  const unreadable = (state: State.State, from: number) =>
+    step(state, { _tag: "Unsent", now: state.now, to: "n2", from, isUnreadable: true })[0]
+  const acknowledging = (state: State.State, match: number) =>
+    receiveMessage(state, { ...rejection("n2", match, match), accepted: true, runs: [] })[0]
+
+  it("receives the snapshot until it has the first of them", () => {
+    const started = unreadable(leads(), 5)
+    assert.strictEqual(progressOf(acknowledging(started, 4)).mode, "snapshot")
+    assert.lengthOf(sent(receiveMessage(started, has(0))[1]), 3)
+    assert.strictEqual(progressOf(acknowledging(started, 5)).mode, "replicate")
+  })
+
+  it("receives no snapshot that ends before them, or after it has acknowledged them", () => {
+    assert.strictEqual(progressOf(unreadable(leads(), 6)).mode, "probe")
+    assert.strictEqual(progressOf(unreadable(acknowledging(leads(), 6), 5)).mode, "replicate")
+  })
+})
+
 describe("a member that needs compacted entries", () => {
   it("is polled for its snapshot progress before any chunk is sent", () => {
     assert.deepStrictEqual(outputLines(polled[1]), [
