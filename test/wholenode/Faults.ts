@@ -85,6 +85,7 @@ const onDisk = (machines: Machines, fault: Plan.Fault, id: string): Effect.Effec
     Effect.sync(() => {
       if (kind === "slow") disk.latency = isOn ? amount : machines.plan.settings.latency
       else if (kind === "stall") disk.isStalled = isOn
+      else if (kind === "readfails") disk.isUnreadable = isOn
       else disk.isFull = isOn
     })
   return during(fault, set(true), set(false))
@@ -142,6 +143,7 @@ const onNode = (machines: Machines, fault: Plan.Fault, id: string) => {
     case "readfails":
     case "writefails":
     case "syncfails":
+      if (kind === "readfails" && amount % 2 === 1) return onDisk(machines, fault, id)
       return Effect.sync(() => machines.machine(id).disk.failAfter(operations[kind], amount))
     case "flip":
     case "misdirect":

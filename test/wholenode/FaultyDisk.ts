@@ -67,6 +67,7 @@ export class FaultyDisk {
   latency = 0
   isStalled = false
   isFull = false
+  isUnreadable = false
   /** Whether fsync takes effect for a file. If it does not, the tests must find a violation. */
   syncs: (name: string) => boolean = () => true
 
@@ -106,6 +107,7 @@ export class FaultyDisk {
     this.latency = 0
     this.isStalled = false
     this.isFull = false
+    this.isUnreadable = false
     this.#failures = []
     this.#untilCrash = undefined
   }
@@ -139,6 +141,11 @@ export class FaultyDisk {
     return `${name} at byte ${at}`
   }
 
+  #lastingError(operation: Operation): "EIO" | "ENOSPC" | undefined {
+    if (this.isUnreadable && operation === "read") return "EIO"
+    return this.isFull && operation === "write" ? "ENOSPC" : undefined
+  }
+
   /** Runs a call with injected delays and faults. Like a system call, it is uninterruptible. */
   #call<A, R>(
     operation: Operation,
@@ -150,7 +157,7 @@ export class FaultyDisk {
       this.calls++
       const failure = this.#failures.find((each) => each.operation === operation && each.left-- <= 0)
       if (failure !== undefined) this.#failures = this.#failures.filter((each) => each !== failure)
-      const code = failure?.code ?? (this.isFull && operation === "write" ? "ENOSPC" : undefined)
+      const code = failure?.code ?? this.#lastingError(operation)
       if (code === undefined) return run
       this.failed++
       const error = failed(operation, path, Object.assign(new Error(code), { code }))

@@ -46,8 +46,9 @@ export const kinds = {
   slow: 200,
   /** Blocks all disk calls. */
   stall: 0,
-  /** These three fail one call, after this many more calls of its kind. */
+  /** Fails one read, after this many more reads. An odd amount fails every read for the duration instead. */
   readfails: 10,
+  /** These two fail one call, after this many more calls of its kind. */
   writefails: 20,
   syncfails: 20,
   /** Fails writes with ENOSPC. */

@@ -35,6 +35,18 @@ describe("whole nodes under injected faults", () => {
     }
   )
 
+  it.each(Seeds.several(2, 20))("stay safe while a leader cannot read what a member needs, seed %i", (seed) => {
+    const report = run(Plan.parse(`
+      seed ${seed} nodes 3 spares 0 clients 1 until 9000 latency 1 segment 20000 snapshots 1000 kept 30 chunk 200 request 800
+      at 1000 stop n3 0 for 4000
+      at 2500 stop n1 0 for 50
+      at 2500 stop n2 0 for 50
+      at 4900 readfails leader 1 for 3000
+    `))
+    assert.strictEqual(report.verdict, "good", report.why)
+    assert.match(report.trace.join("\n"), /could not read its log from entry \d+: .*EIO/)
+  })
+
   it("produce an identical trace from a seed and from its printed plan", () => {
     const reports = Seeds.several(2, 2).map(correctRun)
     for (const report of reports) {
