@@ -23,7 +23,7 @@ export interface Options {
   readonly transfer: (to: NodeId, why: string) => Effect.Effect<unknown, Error>
 }
 
-const backoffLimits = { first: 500, longest: 10_000 }
+const backoffLimits = { first: 500, longest: 4000 }
 
 /** After this many failures in one term, the leader no longer relies on snapshots alone. */
 const maxFailures = 4

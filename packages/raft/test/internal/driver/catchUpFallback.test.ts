@@ -99,7 +99,7 @@ describe("a leader that cannot read its log", () => {
       for (const id of ["n1", "n2"]) fail(id, "read", "corrupt")
       yield* start("n3")
       yield* TestClock.adjust(25_000)
-      assert.isBelow(seen.failures, 10)
+      assert.isBelow(seen.failures, 14)
       assert.strictEqual((yield* leader.raft.status).term, term + 2)
       faults.clear()
       yield* catchesUp("n3")
