@@ -69,16 +69,24 @@ export const write = (
   requests: ReadonlyArray<Request>,
   ignoresForeignKeys = false,
   onRejection: typeof Errors.rejected = Errors.rejected
-): Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError> => OutsideWrites.guard("autocommit", requests, () => {
-  const steps = withRestoredKeys(requests)
-  const reply = backend.commit({ steps, base: 0, ignoresForeignKeys: ignoresForeignKeys || turnsForeignKeysOff(steps) })
-  return Effect.flatMap(Effect.catch(reply, Errors.uncommitted), (reply) => {
-    if ("conflict" in reply) return Errors.conflict(new Conflict(reply.conflict))
-    if (!("rejection" in reply)) return Effect.succeed(reply.resultSets)
-    const { rejection } = reply
-    return Effect.flatMap(mayHaveKeptRows(backend, steps, rejection), (isPartial) => onRejection(rejection, isPartial))
+): Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError> =>
+  OutsideWrites.guard(backend, "autocommit", requests, () => {
+    const steps = withRestoredKeys(requests)
+    const reply = backend.commit({
+      steps,
+      base: 0,
+      ignoresForeignKeys: ignoresForeignKeys || turnsForeignKeysOff(steps)
+    })
+    return Effect.flatMap(Effect.catch(reply, Errors.uncommitted), (reply) => {
+      if ("conflict" in reply) return Errors.conflict(new Conflict(reply.conflict))
+      if (!("rejection" in reply)) return Effect.succeed(reply.resultSets)
+      const { rejection } = reply
+      return Effect.flatMap(
+        mayHaveKeptRows(backend, steps, rejection),
+        (isPartial) => onRejection(rejection, isPartial)
+      )
+    })
   })
-})
 
 const run = (backend: Backend, target: Target, request: Request): Effect.Effect<ResultSet, SqlError.SqlError> => {
   if (target instanceof ClientTransaction) return target.execute(request)

@@ -172,6 +172,7 @@ export class ClientTransaction {
       if (steps.length === 0) return Effect.void
       if (steps.every(({ sql }) => kindOf(sql) === "read")) return this.#check(options)
       return OutsideWrites.guard(
+        this.#backend,
         "transaction",
         steps,
         () =>

@@ -15,7 +15,7 @@ export const changedTableOf = (sql: string): string | undefined => {
   return prefix === undefined ? undefined : unquoted(tokensOf(sql)[prefix.split(" ").length - 1])
 }
 
-export const mentions = (sql: string, table: string): boolean => tokensOf(sql).some((each) => unquoted(each) === table)
+export const deletes = (sql: string): boolean => /\bdelete from /.test(outlineOf(sql))
 
 /** A subquery or a limit may choose other rows each time. */
 const choosesRows = / (?:select|limit) /
@@ -26,7 +26,7 @@ const given = /[?:@$]\S*|(?:- )?\d\w*(?: \. \d+)?|null|true|false|current_(?:dat
 const plainAssignments = new RegExp(String.raw` set(?: \S+ = (?:${given.source})(?: ,)?)+(?: where | returning | ;|$)`)
 
 /** Whether it is an `INSERT` that changes no existing row. */
-export const appends = (sql: string): boolean => /^insert into (?!.* do update )/.test(outlineOf(sql))
+export const appends = (sql: string): boolean => /^insert (?:or ignore )?into (?!.* do update )/.test(outlineOf(sql))
 
 /** Whether it is an `UPDATE` or an upsert that computes none of its values. */
 export const overwrites = (sql: string): boolean => {

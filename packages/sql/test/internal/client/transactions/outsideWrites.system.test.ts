@@ -2,7 +2,7 @@
 import * as Drizzle from "@effect-raft/sql/DrizzlePromise"
 import * as Kysely from "@effect-raft/sql/Kysely"
 import { describe, expect, it, vi } from "@effect/vitest"
-import { Effect, Queue } from "effect"
+import { Effect, Logger, Queue } from "effect"
 import { SqlClient } from "effect/sql"
 import { CompiledQuery } from "kysely"
 import { setTimeout } from "node:timers/promises"
@@ -98,6 +98,37 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
     }
   })
 
+  test("warns once, at the first outside write, without a conflict", async ({ sql }) => {
+    const lines: Array<string> = []
+    const db = await Drizzle.make().pipe(
+      Effect.provideService(SqlClient.SqlClient, sql),
+      Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])),
+      Effect.runPromise
+    )
+    await db.transaction(async (tx) => [await db.all("SELECT 1"), await tx.transaction((inner) => inner.run(insert))])
+    await db.run(insert)
+    expect(lines).toEqual([])
+    for (let count = 0; count < 2; count++) await db.transaction(() => db.run(insert))
+    expect(lines).toEqual([expect.stringMatching(/the table log .*tx, not db/)])
+  })
+
+  test("keeps the last of the values that retries assign", async ({ contended, drizzle }) => {
+    await drizzle.run(insert)
+    await contended((n) => drizzle.run(`UPDATE log SET n = ${n % 2}`))
+    expect(await drizzle.values("SELECT n FROM log")).toEqual([[1]])
+  })
+
+  test("fails without the refund of a catch block, even after reading its table", async ({ drizzle }) => {
+    const attempt = track(async (hasConflict: boolean) => {
+      await drizzle.all("SELECT n FROM counter")
+      await drizzle.run(insert)
+      if (!hasConflict) return
+      await drizzle.run("UPDATE counter SET n = n - 1")
+      throw new Error("conflict")
+    })
+    expect(await attempt(true).catch(() => attempt(false)).catch(inspect)).toContain("tx, not db")
+  })
+
   test("does not restrict a worker that the callback wakes", async ({ contended, drizzle }) => {
     await contended(async () => {})
     expect(await drizzle.values("SELECT n FROM counter")).toEqual([[3]])
@@ -184,7 +215,7 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
     const afterReading = (write: () => Promise<unknown>) =>
       transaction(async (run) => [await run("SELECT * FROM log"), await write(), await run("UPDATE counter SET n = 1")])
     await afterReading(() => drizzle.run(ensure(1)))
-    expect(await afterReading(() => drizzle.batch([drizzle.run(ensure(2))])).catch(inspect)).toContain("tx, not db")
+    await afterReading(() => drizzle.batch([drizzle.run(ensure(2))]))
     await afterReading(() => drizzle.run("UPDATE log SET n = 5"))
     let n = 5
     expect(await afterReading(() => drizzle.run(`UPDATE log SET n = ${++n}`)).catch(inspect)).toContain("tx, not db")
