@@ -32,6 +32,15 @@ it.live.each([
     assert.deepStrictEqual(readdirSync(directory), [])
   }).pipe(withEnvironment(peers)))
 
+it.live("treats a wrapped MemoryStorage.layer with its own open as durable, because it may load a journal", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const wrapped = Storage.useSync((inner) => Storage.of({ ...inner, open: (identity) => inner.open(identity) }))
+    const storage = Layer.provide(Layer.effect(Storage, wrapped), MemoryStorage.layer)
+    yield* Effect.provide(status, RaftNode.layer([], { ...options, directory, storage }))
+    assert.include(readdirSync(directory), "custom-storage.txt")
+  }))
+
 it.live.each([true, false])(
   "keeps the SQL file only for a durable storage; isVolatile: %s",
   (isVolatile) =>

@@ -1,6 +1,7 @@
 /** The layout of a node's data directory. */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as OtherLogs from "@effect-raft/storage/shared/OtherLogs"
+import * as Volatility from "effect-raft/shared/Volatility"
 import { Failed, Storage, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -32,7 +33,10 @@ export const layoutOf = <E, R>(directory: string, given: Layers<never, never, E,
       ? given(directory)
       : given ?? FileStorage.layer({ directory: path })
     const absolute = resolve(directory)
-    const guarded = Storage.useSync((storage) => OtherLogs.guardNode(storage, absolute, storage.isVolatile === true))
+    const guarded = Storage.useSync((storage) => {
+      const isVolatile = Volatility.isVolatile(storage)
+      return { ...OtherLogs.guardNode(storage, absolute, isVolatile), isVolatile }
+    })
     const storage: typeof chosen = Layer.provide(Layer.effect(Storage, guarded), chosen)
     const locationsFor = ({ isVolatile = false }: Storage["Service"]) => ({
       log: { directory: absolute, path, isVolatile } satisfies LogLocation,

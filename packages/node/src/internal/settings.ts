@@ -42,7 +42,7 @@ export interface Layers<TransportE = never, TransportR = never, StorageE = never
   /**
    * Replaces `FileStorage`. A function receives the data directory, so that `RAFT_DIRECTORY` applies to the log too.
    *
-   * The SQL database stays in that directory, unless the storage sets `isVolatile`, as `MemoryStorage.layer` does.
+   * The SQL database stays in that directory, unless the storage is `MemoryStorage.layer` or sets `isVolatile`.
    */
   readonly storage?:
     | Layer.Layer<Storage, StorageE, StorageR>
