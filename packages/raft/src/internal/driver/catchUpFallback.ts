@@ -2,8 +2,7 @@
  * Lets a member catch up although its leader cannot read what that member needs.
  *
  * The leader's live state is intact, so it sends a snapshot in place of unreadable entries. If it cannot take that
- * snapshot, or its reads keep failing, it transfers leadership. A failed read returns only after a backoff. The senders
- * read sequentially for each member, so this delays their next attempt.
+ * snapshot, or its reads keep failing, it transfers leadership. Each failure pauses the reads, with backoff.
  */
 import * as Effect from "effect/Effect"
 import type { Index, NodeId } from "../../engine/data/LogPosition.ts"
@@ -35,13 +34,19 @@ export class CatchUpFallback {
   readonly #options: Options
   readonly #backoff = new Backoff(backoffLimits)
   #failures = { term: 0, count: 0 }
+  #pausedUntil = Number.NEGATIVE_INFINITY
   #transferredAt = Number.NEGATIVE_INFINITY
 
   constructor(options: Options) {
     this.#options = options
   }
 
-  /** Handles a failure to read the entries `from` to `to` for `member`. */
+  /** The milliseconds until unreadable data may be read again. */
+  get pause(): number {
+    return Math.max(0, this.#pausedUntil - this.#options.clock.now())
+  }
+
+  /** Handles a failure to read the entries `from` to `to` for `member`, and waits until the pause ends. */
   readonly onUnreadableEntries = Effect.fnUntraced({ self: this }, function*(member: NodeId, from: Index, to: Index) {
     const { current, inbox, takeSnapshot } = this.#options
     if (!isLeader(current.state) || !areStored(current.state, from, to)) return
@@ -50,14 +55,15 @@ export class CatchUpFallback {
     if (isCovered()) inbox.unreadable(member, from)
     else yield* this.#transfer(member)
     yield* this.onFailure(member)
+    yield* Effect.sleep(this.pause)
   })
 
-  /** Counts a failure to read entries or the snapshot for `member`, and waits until the next read is due. */
+  /** Counts a failure to read entries or the snapshot for `member`, and starts a pause. */
   readonly onFailure = Effect.fnUntraced({ self: this }, function*(member: NodeId) {
     const { clock, current: { state: { term } } } = this.#options
     this.#failures = { term, count: term === this.#failures.term ? this.#failures.count + 1 : 1 }
     if (this.#failures.count >= maxFailures) yield* this.#transfer(member)
-    yield* Effect.sleep(this.#backoff.failed(clock.now()))
+    this.#pausedUntil = clock.now() + this.#backoff.failed(clock.now())
   })
 
   #transfer(member: NodeId): Effect.Effect<void> {
