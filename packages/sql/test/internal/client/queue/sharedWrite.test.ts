@@ -167,7 +167,9 @@ it.effect("a claim with an unknown outcome is undone, and leaves no job locked",
 
 it.effect("no job waits beside an idle worker, wherever and whenever it is offered", () => {
   const waits: Array<number> = []
-  const execute = (offeredAt: number) => Effect.map(Clock.currentTimeMillis, (now) => waits.push(now - offeredAt))
+  // A job takes a while, so that its completion cannot be what wakes another node.
+  const execute = (offeredAt: number) =>
+    Effect.andThen(Effect.map(Clock.currentTimeMillis, (now) => waits.push(now - offeredAt)), Effect.sleep(250))
   const offerTo = Effect.fnUntraced(function*(name: string) {
     yield* Effect.sleep(5 * (yield* Random.nextIntBetween(0, 2)))
     yield* (yield* queueOf(name)).offer(yield* Clock.currentTimeMillis)
