@@ -228,11 +228,12 @@ export const layerSimulated =
 export const runtime: <R, E>(name: string, layer: Layer.Layer<R, E>) => ManagedRuntime<R, E> = SharedRuntime.make
 
 /**
- * Disposes a runtime in a host that handles signals itself and then calls `process.exit`, as Next.js and Vite do.
+ * Disposes a runtime in a host that handles signals itself and then calls `process.exit`, as Next.js and Vite do, or
+ * raises the signal again, as NestJS does.
  *
  * After SIGTERM or SIGINT, `process.exit` returns to its caller. The process exits with the first code once its
- * runtimes have stopped, or after a minute. A further call with a failure code exits immediately. In your own signal
- * handler, await `runtime.dispose()` instead.
+ * runtimes have stopped, or a minute after their `shutdownTimeout` settings have run out. A further call with a failure
+ * code exits immediately. In your own signal handler, await `runtime.dispose()` instead.
  *
  * @category lifecycle
  * @since 0.8.0

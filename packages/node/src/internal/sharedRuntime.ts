@@ -84,9 +84,16 @@ class Generation<R, E> {
   }))
 
   track<A>(call: Promise<A>): Promise<A> {
-    if (this.isDisposed) return call
-    this.pending.add(call)
-    return call.finally(() => this.pending.delete(call))
+    if (!this.isDisposed) this.pending.add(call)
+    return call.then((result) => {
+      this.pending.delete(call)
+      return result
+    }, (error: unknown) => {
+      this.pending.delete(call)
+      // Until the scope closes, the services work, and a failure is the call's own.
+      if (this.runtime.scope.state._tag !== "Closed") throw error
+      return SignalShutdown.ofProcess().rejectUnlessEnding(error)
+    })
   }
 
   /** Logs a failed start, unless a caller gets the error or the node has logged it. */
@@ -104,7 +111,7 @@ class Generation<R, E> {
   private retire(): Promise<void> {
     return this.awaitPrevious.pipe(
       // No server has drained its requests before a reload, and a request may wait for a job.
-      Effect.andThen(Effect.timeoutOption(this.settled, SignalShutdown.drainTimeout)),
+      Effect.andThen(Effect.timeoutOption(this.settled, SignalShutdown.drainTimeout())),
       Effect.andThen(this.dispose),
       Effect.catchCause((cause) => Effect.logError("the replaced runtime did not stop cleanly", cause)),
       Effect.runPromise
@@ -120,7 +127,7 @@ class Slot<R, E> {
   }
 
   readonly dispose: Effect.Effect<void> = Effect.ensuring(
-    Effect.suspend(() => this.current.dispose),
+    Effect.suspend(() => SignalShutdown.ofProcess().explainIfSlow(this.current.dispose)),
     Effect.sync(() => {
       if (this.current.isDisposed) SignalShutdown.ofProcess().remove(this.dispose)
     })

@@ -16,6 +16,8 @@ export interface LogWriter {
   readonly start: () => void
   /** When the batch in flight started; undefined if there is none. */
   readonly busySince: () => number | undefined
+  /** Starts no further write, even if the batch in flight finishes, because the storage is about to close. */
+  readonly abandon: () => void
   readonly run: Effect.Effect<never, StorageError>
 }
 
@@ -41,9 +43,10 @@ export const make = ({ beforeInstall, clock, inBackground, onPersisted, onTimed,
   let newest: WriteId = 0
   // Stays set after a failure: the outcome of that write is unknown, so no other write may follow.
   let busySince: number | undefined
+  let isAbandoned = false
 
   const writeAll = (): Effect.Effect<void, StorageError> | undefined => {
-    if (waiting.length === 0 || busySince !== undefined) return undefined
+    if (waiting.length === 0 || busySince !== undefined || isAbandoned) return undefined
     const changes = waiting
     const write = newest
     waiting = []
@@ -71,6 +74,7 @@ export const make = ({ beforeInstall, clock, inBackground, onPersisted, onTimed,
       if (waiting.length > 0) tasks.start()
     },
     busySince: () => busySince,
+    abandon: () => void (isAbandoned = true),
     run: Effect.onInterrupt(tasks.run, () =>
       Effect.catch(
         Effect.suspend(() => writeAll() ?? Effect.void),

@@ -3,14 +3,15 @@
  *
  * - SIGHUP, from a closed terminal or a log rotation tool, would kill the process immediately and force a leader
  *   election. It is treated as SIGTERM if the application listens for SIGTERM.
- * - The application's HTTP server closes before the Raft node, and waits for busy keep-alive connections. Once the
- *   server is closing, each connection is therefore closed after its current response.
+ * - The application's HTTP server closes before the Raft node, and would wait for busy keep-alive connections.
+ *   `HttpServers` closes them.
  *
  * Both hooks need Node or a runtime with the same APIs, and do nothing elsewhere.
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Fatal } from "../../RaftError.ts"
+import * as HttpServers from "../../shared/HttpServers.ts"
 import * as PackageCopies from "../../shared/PackageCopies.ts"
 import * as ExitCodes from "../lifecycle/exitCodes.ts"
 
@@ -27,38 +28,11 @@ interface Process {
 }
 
 declare const process: Process | undefined
-declare const queueMicrotask: (task: () => void) => void
-
-/** The message that Node's diagnostics channels publish for each HTTP request. */
-interface HttpEvent {
-  readonly server: { readonly listening: boolean; readonly closeIdleConnections: () => void }
-  readonly response: { readonly headersSent: boolean; readonly setHeader: (name: string, value: string) => void }
-}
-
-type Subscribe = (name: string, listener: (event: HttpEvent) => void) => void
-
-/** These diagnostics channels are experimental in Node. Without them, a busy server takes longer to close. */
-const channels = {
-  "http.server.request.start": ({ response, server }: HttpEvent) => {
-    if (!server.listening && !response.headersSent) response.setHeader("connection", "close")
-  },
-  // Also close idle connections, because requests from before the shutdown got no `connection: close` header.
-  "http.server.response.finish": ({ server }: HttpEvent) => {
-    if (!server.listening) queueMicrotask(() => server.closeIdleConnections())
-  }
-}
 
 /** Returns an export of a built-in Node module, if available. */
 const builtin = (host: Process, module: string, field: string): unknown => {
   const found = host.getBuiltinModule?.(`node:${module}`)
   return typeof found === "object" && found !== null ? Reflect.get(found, field) : undefined
-}
-
-const isSubscribe = (value: unknown): value is Subscribe => typeof value === "function"
-
-const setSubscription = (host: Process, direction: "subscribe" | "unsubscribe"): void => {
-  const method = builtin(host, "diagnostics_channel", direction)
-  if (isSubscribe(method)) { for (const [name, listener] of Object.entries(channels)) method(name, listener) }
 }
 
 /** Handles SIGHUP as SIGTERM, or falls back to the default action if SIGTERM has no listener. */
@@ -81,12 +55,12 @@ const makeHooks = (host: Process) => {
     acquire: (): void => {
       if (++nodes > 1) return
       host.on("SIGHUP", onSighup)
-      setSubscription(host, "subscribe")
+      HttpServers.ofProcess().watch()
     },
     release: (): void => {
       if (--nodes > 0) return
       host.off("SIGHUP", onSighup)
-      setSubscription(host, "unsubscribe")
+      HttpServers.ofProcess().unwatch()
     }
   }
 }

@@ -58,7 +58,8 @@ import * as AdminActions from "./adminActions.ts"
 import { assemble, type NodeContext } from "./driverWiring.ts"
 import * as Finalization from "./finalization.ts"
 import * as FirstService from "./firstService.ts"
-import { shutDownGracefully } from "./gracefulShutdown.ts"
+import { shutDownOnClose } from "./gracefulShutdown.ts"
+import * as HungWrite from "./hungWrite.ts"
 import { validateInitialMembers } from "./memberValidation.ts"
 import * as OpenStorage from "./openStorage.ts"
 import * as Supervisor from "./supervisor.ts"
@@ -289,10 +290,12 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     yield* parts.events.end(reason)
     yield* Scope.close(networkScope, Exit.void)
   })
-  const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk, ...yield* monitorsOf(context, applier)]
+  const unlessHung = HungWrite.make(writer, clock, [shutdownTimeout, maxDiskStall])
+  const [writeLog, writeRecord] = [unlessHung.task(writer.run), unlessHung.task(kept.record.run)]
+  const tasks = [loop, writeLog, applier.run, writeRecord, watchDisk, ...yield* monitorsOf(context, applier)]
   const stopped = yield* Supervisor.supervise(options.id, tasks, onStop)
   // These finalizers run in reverse order, before the fibers above are interrupted.
-  yield* Effect.addFinalizer(() => shutDownGracefully({ ...parts, clock, current, shutdownTimeout, stopped }))
+  yield* shutDownOnClose({ ...parts, clock, current, shutdownTimeout, stopped }, unlessHung)
   yield* Effect.addFinalizer(() => parts.events.end())
 
   return {

@@ -15,6 +15,7 @@ import * as Predicate from "effect/Predicate"
 import * as Scope from "effect/Scope"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import * as PackageCopies from "../../shared/PackageCopies.ts"
+import * as ShutdownTimeouts from "../../shared/ShutdownTimeouts.ts"
 import * as WorkerGroup from "../../shared/WorkerGroup.ts"
 
 /** Marks the part of a worker's loop that a shutdown waits for. */
@@ -38,7 +39,10 @@ export interface Gate {
  */
 const closingOf = (scope: Scope.Scope) => PackageCopies.stateOf<{ since?: number }>(scope, "closing", () => ({}))
 
-/** A worker that has outlived its scope by this many milliseconds was detached from it, and continues. */
+/**
+ * A worker that has outlived its scope by its `shutdownTimeout` and this many milliseconds was detached from it, and
+ * continues.
+ */
 const maxClosingMillis = 60_000
 
 /**
@@ -82,7 +86,8 @@ export const graceful = <A, E, R>(
     let awaitedSince: number | undefined
     const finish = (since: number) => {
       const now = Monotonic.nowOf(clock)
-      return Effect.raceAllFirst([isOutside.await, Effect.sleep(since + millis - now), whenClockStops(clock)])
+      const wait = Effect.raceAllFirst([isOutside.await, Effect.sleep(since + millis - now), whenClockStops(clock)])
+      return ShutdownTimeouts.during("AwaitedWork", millis, wait)
     }
     const worker: WorkerGroup.Worker = {
       isBusy: () => !isOutside.isOpen(),
@@ -95,7 +100,8 @@ export const graceful = <A, E, R>(
       if (isStopping) return Effect.never
       if (group?.mayStart.isOpen() === false) return Effect.andThen(group.mayStart.await, enter)
       awaitedSince = undefined
-      const wait = ((scope && closingOf(scope).since) ?? -Infinity) + maxClosingMillis - Monotonic.nowOf(clock)
+      const since = scope && closingOf(scope).since
+      const wait = since === undefined ? 0 : since + millis + maxClosingMillis - Monotonic.nowOf(clock)
       return wait > 0 ? Effect.delay(enter, wait) : Effect.asVoid(isOutside.close)
     })
     const drain = (interruptors: ReadonlySet<number>) => {
