@@ -11,6 +11,7 @@ import { parts } from "./parts.ts"
 import { reads } from "./reads.ts"
 import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
+import { shutdown } from "./shutdown.ts"
 import { sql } from "./sql.ts"
 import { sqlConsole } from "./sqlConsole.ts"
 import { sqlFiles } from "./sqlFiles.ts"
@@ -32,6 +33,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...releases,
   ...states,
   ...work,
+  ...shutdown,
   ...parts,
   ...stores,
   ...sqlStorage,
