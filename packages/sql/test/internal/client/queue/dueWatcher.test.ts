@@ -3,13 +3,14 @@ import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
-import { Clock, Effect, identity, Layer, Logger, Schema } from "effect"
+import { Clock, Effect, Fiber, identity, Layer, Logger, Schema } from "effect"
 import * as Work from "effect-raft/shared/Work"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
 import { Dispatcher, retryDelay } from "../../../../src/internal/client/queue/dispatcher.ts"
 import { DueWatcher } from "../../../../src/internal/client/queue/dueWatcher.ts"
 import { JobTable } from "../../../../src/internal/client/queue/jobTable.ts"
+import { quietMark } from "../../../../src/internal/client/queue/memberFeed.ts"
 
 const node = SqlQueue.layer().pipe(
   Layer.provideMerge(RaftNode.layerMemory([Sql.service()])),
@@ -43,4 +44,16 @@ it.effect("a failed query for due jobs is repeated after the retry delay, with o
     assert.strictEqual(job.element, "7")
     assert.isAtLeast(queriedAt[2]! - queriedAt[0]!, 2 * retryDelay)
     assert.deepStrictEqual(lines, ["SqlQueue cannot take jobs, and keeps trying"])
+  }).pipe(Effect.provide(node)))
+
+it.effect("a worker takes over a job that it has never seen waiting, as soon as the lock expires", () =>
+  Effect.gen(function*() {
+    const [sql, jobs] = [yield* SqlClient.SqlClient, yield* PersistedQueue.make({ name: "jobs", schema: Schema.Int })]
+    const taken = yield* Effect.forkChild(jobs.take((job, { attempts }) => Effect.succeed({ job, attempts })))
+    // Another process stores and claims the job in one quiet write, and then dies.
+    const claimed = sql`INSERT INTO effect_queue
+      (id, queue_name, element, state, attempts, acquired_by, acquired_at, visible_at, created_at, updated_at)
+      VALUES ('a', 'jobs', '7', 'pending', 1, 'dead', datetime(), datetime(), datetime(), datetime())`
+    yield* Effect.delay(sql.batch([claimed, sql.unsafe(quietMark)]), 2000)
+    assert.deepStrictEqual(yield* Effect.timeout(Fiber.join(taken), "125 seconds"), { job: 7, attempts: 2 })
   }).pipe(Effect.provide(node)))

@@ -191,19 +191,3 @@ it.effect("no job waits beside an idle worker, wherever and whenever it is offer
       })
   )
 })
-
-it.effect("another process takes over a job that it has never seen waiting, as soon as the lock expires", () =>
-  TestCluster.scenario(
-    (options) =>
-      Layer.provideMerge(SqlQueue.layer({ lockExpiration: 4000 }), Sql.layer({ ...options, file: ":memory:" })),
-    (cluster) =>
-      Effect.gen(function*() {
-        const [n1, n2] = [cluster.node("n1"), cluster.node("n2")]
-        yield* Effect.forkChild(n1.run(Effect.flatMap(queue, ({ take }) => take(() => Effect.never))))
-        const taken = yield* Effect.forkChild(
-          n2.run(Effect.flatMap(queue, ({ take }) => take((job, { attempts }) => Effect.succeed({ job, attempts }))))
-        )
-        yield* Effect.all([Effect.sleep(2000), n1.run(offer(7)), n1.kill])
-        assert.deepStrictEqual(yield* Effect.timeout(Fiber.join(taken), 10_000), { job: 7, attempts: 2 })
-      })
-  ))
