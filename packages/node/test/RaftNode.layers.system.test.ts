@@ -37,8 +37,23 @@ it.live("treats a wrapped MemoryStorage.layer with its own open as durable, beca
     const directory = yield* temporaryDirectory
     const wrapped = Storage.useSync((inner) => Storage.of({ ...inner, open: (identity) => inner.open(identity) }))
     const storage = Layer.provide(Layer.effect(Storage, wrapped), MemoryStorage.layer)
-    yield* Effect.provide(status, RaftNode.layer([], { ...options, directory, storage }))
+    const start = Effect.provide(status, RaftNode.layer([], { ...options, directory, storage }))
+    yield* start
     assert.include(readdirSync(directory), "custom-storage.txt")
+    assert.include((yield* Effect.flip(start)).message, "set `isVolatile`")
+  }))
+
+it.live("restarts although the first read of its log fails", () =>
+  Effect.gen(function*() {
+    const [directory, disk] = [yield* temporaryDirectory, MemoryStorage.layerDisk(MemoryStorage.makeDisk())]
+    yield* Effect.provide(status, RaftNode.layer([], { ...options, directory, storage: disk }))
+    let reads = 0
+    const flaky = Storage.useSync((inner) =>
+      Storage.of({ ...inner, read: (...range) => ++reads === 1 ? Effect.die("ECONNRESET") : inner.read(...range) })
+    )
+    const storage = Layer.provide(Layer.effect(Storage, flaky), disk)
+    yield* Effect.provide(status, RaftNode.layer([], { ...options, directory, storage }))
+    assert.isAbove(reads, 1)
   }))
 
 it.live.each([true, false])(

@@ -76,11 +76,14 @@ const describe = ({ path, storage }: Found) =>
     ? `the storage that ${path} records`
     : `${storage}.layer({ ${storage === "FileStorage" ? "directory" : "file"}: ${JSON.stringify(path)} })`
 
-const refuse = (path: string, others: ReadonlyArray<Found>) => {
+const volatileAdvice =
+  ". If your storage is meant to be empty at every start, set `isVolatile` on it, and use a new directory"
+
+const refuse = (path: string, others: ReadonlyArray<Found>, advice = "") => {
   const detail = `a new log would hide the data in ${others.map(describe).join(" and in ")}. ` +
     "To use that data, start the node with the storage and directory that wrote it. To move the data, take a " +
     "backup there, and restore it. To start without it, move it out of the directory"
-  return others.length === 0 ? Effect.void : Effect.fail(failed("open", path, new Error(detail)))
+  return others.length === 0 ? Effect.void : Effect.fail(failed("open", path, new Error(detail + advice)))
 }
 
 const withoutOwnMarker = (others: ReadonlyArray<Found>, loaded: Loaded) =>
@@ -127,7 +130,7 @@ export const guardNode = (storage: Storage["Service"], directory: string, isVola
       // A refused storage stays empty, so the next start is refused too.
       const isNew = loaded.hardState.term === 0 && loaded.log.last === 0
       const others = withoutOwnMarker(othersIn(directory, { node: identity.node, isNew, isExclusive: true }), loaded)
-      yield* isNew ? refuse(directory, others) : logIgnored(where, others)
+      yield* isNew ? refuse(directory, others, isVolatile ? "" : volatileAdvice) : logIgnored(where, others)
     }
     const isVisible = own !== undefined && placesIn(directory).some((place) => isSame(place, placeOf(own)))
     if (!isVisible && !isVolatile) yield* StorageMarker.create(directory, where, loaded)

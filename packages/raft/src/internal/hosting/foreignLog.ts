@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Entries from "../../Entries.ts"
 import { Foreign, type Loaded, type Storage, StorageError } from "../../Storage.ts"
 import * as Deduplicate from "../commands/sessions/deduplicate.ts"
+import { withRetries } from "../primitives/readRetries.ts"
 
 type Service = Storage["Service"]
 
@@ -22,7 +23,7 @@ const check = Effect.fnUntraced(function*(storage: Service, { log, snapshot }: L
   if ((snapshot?.index ?? 0) > 0) return
   let hasForeign = false
   for (let next = log.boundary.index + 1; next <= log.last;) {
-    const entries = yield* storage.read(next, log.last, maxReadBytes)
+    const entries = yield* withRetries("the log", () => storage.read(next, log.last, maxReadBytes), () => true)
     // Ignore empty commands, because a witness stores commands without their bytes.
     const commands = Deduplicate.peek(entries).filter(({ length }) => length > 0)
     if (commands.some(isOwn)) return
