@@ -56,9 +56,14 @@ const supportOf = (raft: Node) =>
     isComplete: members.length > 0 && others.length === 0
   }))
 
-/** Converts `Unknown` to `Busy`: the upgrade may have happened, but the statement that waits for it did not. */
-const unknownAsBusy = ({ reason = "the format upgrade has no outcome yet" }: Unknown) =>
-  Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 100, reason }))
+/**
+ * Converts `Unknown` to `Busy`: the upgrade may have happened, but the statement that waits for it did not. The caller
+ * would read the original reason, such as "the command is committed", as the outcome of that statement.
+ */
+const unknownAsBusy = () => {
+  const reason = "the database is still being set up or upgraded; if this lasts, run `effect-raft alarms`"
+  return Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 100, reason }))
+}
 
 class Upgrader implements FormatUpgrade {
   /** The database's version, as last read. */

@@ -1,6 +1,7 @@
 /** The upgrade from format version 1, with generated columns and `CHECK` constraints that call changed functions. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
+import { Unknown } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
 import * as FormatUpgrade from "../../../../../src/internal/member/versions/formatUpgrade.ts"
 import { Database } from "../../../../../src/internal/sqlite/database/database.ts"
@@ -144,6 +145,19 @@ it.effect("members share one backoff, in proportion to the duration of the faile
     yield* TestClock.adjust("20 seconds")
     assert.strictEqual(index, 2)
   }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))))
+
+it.effect("a statement that waits for a slow upgrade is not reported as committed", () =>
+  Effect.gen(function*() {
+    const node = {
+      peers: Effect.succeed([]),
+      status: Effect.succeed({ id: "n1", members: [{ id: "n1" }] }),
+      propose: () => Effect.fail(new Unknown({ position: undefined, reason: "the command is committed" }))
+    }
+    const { ensure } = yield* FormatUpgrade.make(node as never, (() => Effect.succeed({ version: 1 })) as never)
+    const { _tag, message } = yield* Effect.flip(ensure)
+    assert.strictEqual(_tag, "Busy")
+    assert.notInclude(message, "committed")
+  }))
 
 it("a table that is recreated with a cast to REAL is upgraded and keeps its values", () => {
   const one = tableWith(`${hours} STORED`)
