@@ -41,7 +41,6 @@ const correct: ReadonlyArray<readonly [string, Callback, number?]> = [
   ["upserts a timestamp by a unique column", (n) => [upsert(`(id, n, name) VALUES (NULL, ${n}, 'z')`, "(name)")]],
   ["creates a missing tag first", (n) => [readTags, ...first(n, tag), audit], 1],
   ["creates a missing tag last", (n) => [audit, readTags, ...first(n, tag)], 1],
-  ["starts with a write that it makes only once", (n) => [...first(n, tag), audit], 1],
   ["writes in another order", (n) => n === 1 ? [tag, audit] : [audit, tag]],
   ["adds a write before the others", (n) => n === 1 ? [audit] : [tag, audit]],
   ["moves an amount between rows", () => [set("n - 5"), set("n + 5", "id = 2")]],
@@ -70,6 +69,11 @@ const wrong: ReadonlyArray<readonly [string, Callback]> = [
   ["compensates in the same table", (n) => [audit, ...first(n, "INSERT INTO audit VALUES (-1)")]],
   ["compensates in another table", (n) => [audit, ...first(n, tag)]],
   ["takes another branch", (n) => [n === 1 ? tag : audit]],
+  ["takes another branch before a common write", (n) => [n === 1 ? tag : set(1), audit]],
+  ["takes another branch after finding its own row", (n) => [readTags, n === 1 ? tag : audit]],
+  ["no longer takes a branch before a common write", (n) => [...first(n, tag), audit]],
+  ["compensates after a timestamp", (n) => [set(n), ...first(n, tag)]],
+  ["leaves an error beside a reset status", (n) => [set(1), ...first(n, set("2, name = 'error'"))]],
   ["advances rows by one stage", () => [set(2, "n = 1"), set(1, "n = 0")]]
 ]
 

@@ -8,13 +8,14 @@ import type { SqlError } from "effect/sql"
 import type { Backend } from "../../statements/backend.ts"
 import { tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import { kindOf } from "../../statements/parsing/statementKind.ts"
-import { clausesOf, narrows, spell, type TableKeys, testedColumnsOf } from "../../statements/parsing/writtenRows.ts"
+import { clausesOf, narrows, spell, testedColumnsOf } from "../../statements/parsing/writtenRows.ts"
 import type { Request, ResultSet } from "../../statements/protocol/statement.ts"
 import * as Errors from "../connection/errors.ts"
 import { mayHaveHappened } from "../connection/writeOutcome.ts"
 import { EarlierWrites } from "./earlierWrites.ts"
-import * as Keys from "./tableKeys.ts"
-import type { Change, Write } from "./write.ts"
+import { canLeaveOut } from "./omittedWrites.ts"
+import * as Tables from "./tableSchema.ts"
+import type { Change, Course, Write } from "./write.ts"
 import * as Writes from "./write.ts"
 
 export type Commit = Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError>
@@ -42,22 +43,19 @@ const covers = (later: Write, earlier: Write): boolean =>
   })
 
 export class Attempt {
-  readonly #id = Symbol()
+  readonly #course: Course = { statements: 0, hasThrown: false }
   /** The outside writes of all attempts, in the order of their execution. */
   readonly #all: Array<Write>
   readonly #earlier: EarlierWrites
-  readonly #keys = new Map<string, TableKeys>()
+  readonly #schemas: Map<string, Tables.Schema>
   /** The queries, inside and outside the transaction. They are parsed only when a retry needs their names. */
   readonly #unparsedReads = new Set<string>()
   readonly #readNames = new Set<string>()
-  readonly #replayed = new Set<Write>()
   /** For each table and kind of change, the highest position that has been replayed. */
   readonly #progress = new Map<string, Map<Change["kind"], number>>()
-  /** The highest position that this attempt has made, replayed or replaced, by the attempt where it first appeared. */
-  readonly #reached = new Map<symbol, number>()
-  #sinceLastStatement: Array<Write> = []
 
-  constructor(all: Array<Write>) {
+  constructor(all: Array<Write>, schemas: Map<string, Tables.Schema>) {
+    this.#schemas = schemas
     this.#all = all
     this.#earlier = new EarlierWrites(all)
   }
@@ -65,21 +63,19 @@ export class Attempt {
   /** Notes a statement of the callback. A batch counts as a transaction. */
   observe(sql: string, isInTransaction: boolean): void {
     if (kindOf(sql) === "read") this.#unparsedReads.add(sql)
-    if (isInTransaction) this.#sinceLastStatement = []
+    if (isInTransaction) this.#course.statements++
   }
 
   onThrow(): void {
-    for (const write of this.#sinceLastStatement) write.isCleanup = true
+    this.#course.hasThrown = true
   }
 
   write(backend: Backend, origin: Origin, requests: ReadonlyArray<Request>, commit: Commit): Commit {
     this.#earlier.catchUp()
-    const write = Writes.make(requests, { attempt: this.#id, position: this.#all.length })
+    const attempt = this.#course
+    const write = Writes.make(requests, { attempt, statements: attempt.statements, position: this.#all.length })
     const { changes } = write
-    if (!changes.some(({ table }) => this.#earlier.hasDue(table))) {
-      this.#reach(write)
-      return this.#run(write, commit)
-    }
+    if (!changes.some(({ table }) => this.#earlier.hasDue(table))) return this.#run(write, commit)
     const same = this.#earlier.identicalTo(write)
     if (same !== undefined && origin === "autocommit" && this.#canReplay(same)) return this.#replay(same)
     // After a read, another value may have been computed from the earlier write's effect.
@@ -89,9 +85,10 @@ export class Attempt {
     if (!canRunAgain) return reject()
     const keyed = Effect.forEach(
       changes,
-      (change) => Effect.map(this.#keysOf(backend, change), (keys) => ({ change, keys }))
+      (change) => Effect.map(this.#schemaOf(backend, change), (keys) => ({ change, keys }))
     )
     return Effect.flatMap(keyed, (keyed) => {
+      if (keyed.some(({ change, keys }) => Tables.hasSideEffect(change, keys))) return reject()
       const matches = keyed.map(({ change, keys }) => this.#earlier.match(change, keys))
       const replaced = this.#earlier.identicalTo(write) ?? matches[0]?.write
       if (!matches.every(({ isKnown }) => isKnown) || replaced !== undefined && !covers(write, replaced)) {
@@ -104,30 +101,8 @@ export class Attempt {
 
   /** Whether the attempt may commit without the earlier writes that it has left out. */
   canCommit(): boolean {
-    // For each table with a replay before the current write, whether all of those replays were idempotent.
-    const replayed = new Map<string, boolean>()
-    for (const write of this.#all) {
-      if (this.#earlier.isDue(write) && !this.#canLeaveOut(write, replayed)) return false
-      if (!this.#replayed.has(write)) continue
-      for (const { isIdempotent, table } of write.changes) {
-        replayed.set(table, isIdempotent && replayed.get(table) !== false)
-      }
-    }
-    return true
-  }
-
-  #canLeaveOut({ changes, isCleanup, place }: Write, replayed: ReadonlyMap<string, boolean>): boolean {
-    // The retry has looked for a missing row, and found the one that the earlier attempt created.
-    const isFoundDone = !isCleanup &&
-      changes.every(({ kind, table }) =>
-        this.#hasRead(table) && (!replayed.has(table) || kind === "append" && replayed.get(table))
-      )
-    if (isFoundDone) return true
-    // The write may be the refund of a charge that the retry has replayed.
-    if (replayed.size > 0) return false
-    if (isCleanup || place.position < (this.#reached.get(place.attempt) ?? 0)) return true
-    // The retry may have taken the other branch of an `if`, so that an order is both confirmed and declined.
-    return [...this.#reached.values()].every((position) => position <= place.position)
+    const writes = this.#all.filter(({ isVoid }) => !isVoid)
+    return canLeaveOut(writes, this.#earlier.isDue, (table) => this.#hasRead(table), this.#schemas)
   }
 
   #hasRead(table: string): boolean {
@@ -136,10 +111,10 @@ export class Attempt {
     return this.#readNames.has(table)
   }
 
-  #keysOf(backend: Backend, { request, table }: Change): Effect.Effect<TableKeys, SqlError.SqlError> {
-    const known = this.#keys.get(table)
+  #schemaOf(backend: Backend, { request, table }: Change): Effect.Effect<Tables.Schema, SqlError.SqlError> {
+    const known = this.#schemas.get(table)
     if (known !== undefined) return Effect.succeed(known)
-    return Effect.tap(Keys.read(backend, request, table), (keys) => Effect.sync(() => this.#keys.set(table, keys)))
+    return Effect.tap(Tables.read(backend, request, table), (read) => Effect.sync(() => this.#schemas.set(table, read)))
   }
 
   #canReplay({ changes, effect, place: { position } }: Write): boolean {
@@ -150,15 +125,8 @@ export class Attempt {
     })
   }
 
-  #reach(write: Write): void {
-    this.#earlier.settle(write)
-    const { attempt, position } = write.place
-    this.#reached.set(attempt, Math.max(this.#reached.get(attempt) ?? 0, position))
-  }
-
   #replay(write: Write): Commit {
-    this.#reach(write)
-    this.#replayed.add(write)
+    this.#earlier.settle(write)
     for (const { kind, table } of write.changes) {
       const progress = this.#progress.get(table) ?? new Map<Change["kind"], number>()
       this.#progress.set(table, progress.set(kind, Math.max(progress.get(kind) ?? 0, write.place.position)))
@@ -167,7 +135,7 @@ export class Attempt {
   }
 
   #replace(earlier: Write, write: Write, commit: Commit): Commit {
-    this.#reach(earlier)
+    this.#earlier.settle(earlier)
     write.place = earlier.place
     return Effect.tap(this.#run(write, commit), () => Effect.sync(() => earlier.isVoid = true))
   }
@@ -175,8 +143,8 @@ export class Attempt {
   #run(write: Write, commit: Commit): Commit {
     this.#all.push(write)
     this.#earlier.settle(write)
-    this.#sinceLastStatement.push(write)
     return commit.pipe(
+      Effect.tap((results) => Effect.sync(() => write.hasMissed = Writes.hasMissed(write, results))),
       Effect.tapError((error) => Effect.sync(() => write.isVoid ||= !mayHaveHappened(error))),
       Effect.onInterrupt(() => Deferred.complete(write.outcome, reject())),
       Effect.onExit((exit) => Deferred.done(write.outcome, exit))

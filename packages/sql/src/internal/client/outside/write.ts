@@ -1,6 +1,7 @@
 /** The record of a write that a transaction's callback made outside the transaction. */
 import * as Deferred from "effect/Deferred"
 import type { SqlError } from "effect/sql"
+import { tokensOf } from "../../statements/parsing/scanner.ts"
 import { kindOf, memoize } from "../../statements/parsing/statementKind.ts"
 import { appends, changedTableOf, deletes, isIdempotent, overwrites } from "../../statements/parsing/writeShape.ts"
 import type { Request, ResultSet } from "../../statements/protocol/statement.ts"
@@ -13,9 +14,17 @@ export interface Change {
   readonly isIdempotent: boolean
 }
 
+/** How many statements an attempt has run in its transaction, and how it ended. */
+export interface Course {
+  statements: number
+  hasThrown: boolean
+}
+
 /** Where a write first appeared: its attempt, and its position among the writes of all attempts. */
 export interface Place {
-  readonly attempt: symbol
+  readonly attempt: Course
+  /** The number of the attempt's statements before the write. */
+  readonly statements: number
   readonly position: number
 }
 
@@ -33,8 +42,8 @@ export interface Write {
   effect: "intact" | "stale" | "unrepeatable"
   /** Whether it has failed without an effect, or a retry has replaced it. */
   isVoid: boolean
-  /** Whether it followed the last statement of an attempt that threw, as a write in a `catch` block does. */
-  isCleanup: boolean
+  /** Whether it has succeeded without changing a row. */
+  hasMissed: boolean
 }
 
 const shapeOf = memoize((sql): Omit<Change, "request"> => ({
@@ -51,7 +60,7 @@ export const make = (requests: ReadonlyArray<Request>, place: Place): Write => (
   place,
   effect: "intact",
   isVoid: false,
-  isCleanup: false
+  hasMissed: false
 })
 
 /** A text that is equal for writes with the same SQL, parameters and result format. */
@@ -60,6 +69,14 @@ export const fingerprintOf = ({ requests }: Write): string =>
     [bigints, form, sql],
     params.map((each) => [typeof each, each instanceof Uint8Array ? Buffer.from(each).toString("base64") : `${each}`])
   ]))
+
+/** Whether the results show that no row has changed. Without a count or `RETURNING`, they do not tell. */
+export const hasMissed = ({ requests }: Write, results: ReadonlyArray<ResultSet>): boolean =>
+  requests.every(({ sql }, at) => {
+    const result = results[at]
+    if (result?.written !== undefined) return Number(result.written.changes) === 0
+    return result?.rows.length === 0 && tokensOf(sql).some(({ word }) => word === "returning")
+  })
 
 export const markStale = (write: Write): void => {
   if (write.effect === "intact") write.effect = "stale"

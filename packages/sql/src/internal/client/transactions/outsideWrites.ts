@@ -13,6 +13,7 @@ import { changedTableOf } from "../../statements/parsing/writeShape.ts"
 import type { Request } from "../../statements/protocol/statement.ts"
 import type { MakeRequests } from "../connection/encodeRequest.ts"
 import { advice, Attempt, type Commit, type Origin, reject } from "../outside/attempt.ts"
+import type * as Tables from "../outside/tableSchema.ts"
 import type { Write } from "../outside/write.ts"
 
 interface Call {
@@ -38,8 +39,9 @@ const running = () => enclosing.getStore()?.filter(({ isRunning }) => isRunning(
 /** Wraps the callback of one transaction. Each call of the result is an attempt. */
 export const track = <Handle, A>(callback: (handle: Handle) => Promise<A>): (handle: Handle) => Promise<A> => {
   const writes: Array<Write> = []
+  const schemas = new Map<string, Tables.Schema>()
   return async (handle) => {
-    const attempt = new Attempt(writes)
+    const attempt = new Attempt(writes, schemas)
     const call: Call = { attempt, isRunning: () => true }
     try {
       // Await inside the storage, because a returned query builder starts only when it is awaited.

@@ -129,6 +129,62 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
     expect(await attempt(true).catch(() => attempt(false)).catch(inspect)).toContain("tx, not db")
   })
 
+  test("fails if the write of a catch block would stay beside the retry's", async ({ drizzle }) => {
+    const attempt = track(async (hasConflict: boolean) => {
+      await drizzle.run(hasConflict ? "UPDATE counter SET n = n - 1" : insert)
+      if (hasConflict) throw new Error("conflict")
+    })
+    expect(await attempt(true).catch(() => attempt(false)).catch(inspect)).toContain("tx, not db")
+  })
+
+  test("fails a retry that skips a job which its first attempt marked as done", async ({ contended, drizzle }) => {
+    await drizzle.run("INSERT INTO log VALUES ('new')")
+    const outcome = contended(async () => {
+      const { changes } = await drizzle.run("UPDATE log SET n = 'taken' WHERE rowid = 1 AND n = 'new'")
+      if (changes > 0) await drizzle.run("UPDATE log SET n = 'done' WHERE rowid = 1")
+    })
+    expect(await outcome.catch(inspect)).toContain("tx, not db")
+  })
+
+  test("creates a missing row, and writes on after the point of the conflict", async ({ drizzle }) => {
+    const attempt = track(async (hasConflict: boolean) => {
+      if ((await drizzle.all("SELECT n FROM log")).length === 0) await drizzle.run(insert)
+      await drizzle.transaction((tx) => tx.all("SELECT n FROM counter"))
+      if (hasConflict) throw new Error("conflict")
+      await drizzle.run("UPDATE counter SET n = n + 1")
+    })
+    await attempt(true).catch(() => attempt(false))
+    expect(await drizzle.values("SELECT count(*), counter.n FROM log, counter")).toEqual([[1, 1]])
+  })
+
+  test("runs a write again unless a trigger would add a second row", async ({ contended, drizzle }) => {
+    await drizzle.run(
+      `${insert}; CREATE TABLE mails (n); CREATE TABLE copy (n); CREATE VIRTUAL TABLE search USING fts5(n, content = log);
+      INSERT INTO search (search) VALUES ('rebuild');
+      CREATE TRIGGER a AFTER INSERT ON log BEGIN INSERT INTO copy VALUES (new.n); END;
+      CREATE TRIGGER b AFTER UPDATE ON log BEGIN DELETE FROM copy; INSERT INTO copy VALUES (new.n); END;
+      CREATE TRIGGER c AFTER UPDATE ON log BEGIN
+        INSERT INTO search (search, rowid, n) VALUES ('delete', old.rowid, old.n);
+        INSERT INTO search (rowid, n) VALUES (new.rowid, new.n);
+      END`
+    )
+    const touch = () => contended((n) => drizzle.run(`UPDATE log SET n = ${n}`))
+    await touch()
+    await drizzle.run("CREATE TRIGGER d AFTER UPDATE ON log BEGIN INSERT INTO mails VALUES (new.n); END")
+    expect(await touch().catch(inspect)).toContain("tx, not db")
+    expect(await drizzle.values("SELECT n FROM mails")).toEqual([[1]])
+  })
+
+  test("does not lose a replayed row to a cascade", async ({ contended, drizzle }) => {
+    await drizzle.run("CREATE TABLE carts (id PRIMARY KEY); CREATE TABLE lines (id REFERENCES carts ON DELETE CASCADE)")
+    const outcome = contended(async () => {
+      await drizzle.batch([drizzle.run("REPLACE INTO carts VALUES (1)")])
+      await drizzle.run("INSERT INTO lines VALUES (1)")
+    })
+    expect(await outcome.catch(inspect)).toContain("tx, not db")
+    expect(await drizzle.values("SELECT id FROM lines")).toEqual([[1]])
+  })
+
   test("does not restrict a worker that the callback wakes", async ({ contended, drizzle }) => {
     await contended(async () => {})
     expect(await drizzle.values("SELECT n FROM counter")).toEqual([[3]])
