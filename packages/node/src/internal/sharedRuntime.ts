@@ -4,6 +4,7 @@
  * Each evaluation gets a handle that forwards to the current runtime, because a route that was loaded earlier keeps
  * its copy of the module. The registry is global, because a bundler may evaluate this module several times too.
  */
+import * as ShutdownTimeouts from "effect-raft/shared/ShutdownTimeouts"
 import { inEmptyContext } from "effect-raft/shared/Work"
 import * as WorkerGroup from "effect-raft/shared/WorkerGroup"
 import * as Cause from "effect/Cause"
@@ -111,7 +112,7 @@ class Generation<R, E> {
   private retire(): Promise<void> {
     return this.awaitPrevious.pipe(
       // No server has drained its requests before a reload, and a request may wait for a job.
-      Effect.andThen(Effect.timeoutOption(this.settled, SignalShutdown.drainTimeout())),
+      Effect.andThen(Effect.timeoutOption(this.settled, ShutdownTimeouts.drainTimeout())),
       Effect.andThen(this.dispose),
       Effect.catchCause((cause) => Effect.logError("the replaced runtime did not stop cleanly", cause)),
       Effect.runPromise

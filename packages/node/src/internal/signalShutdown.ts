@@ -25,9 +25,6 @@ type Signal = typeof signals[number]
 
 type Stage = "Running" | "AwaitingHost" | "Draining" | "Disposing" | "Ended"
 
-/** How long a shutdown waits for open requests, and a reload for pending promises, in milliseconds. */
-export const drainTimeout = (): number => Math.max(5000, ShutdownTimeouts.longest("Node"))
-
 /** How long the layers get for their release. A node may use its timeout for its requests, and again for its state. */
 const releaseTimeout = (): number => 60_000 + 2 * ShutdownTimeouts.longest("Node")
 
@@ -99,7 +96,7 @@ class SignalShutdown {
 
   private get awaited(): string {
     if (this.stage === "Draining") {
-      return `open HTTP requests (${this.requests.openRequests}), for up to ${drainTimeout()} ms`
+      return `open HTTP requests (${this.requests.openRequests}), for up to ${ShutdownTimeouts.drainTimeout()} ms`
     }
     const work = ShutdownTimeouts.longest("AwaitedWork")
     if (work > 0) return `running jobs, for up to ${work} ms (shutdownTimeout)`
@@ -137,17 +134,25 @@ class SignalShutdown {
   /** The host drains its own requests. Next.js has no hook between that and its exit. */
   private awaitHost(): void {
     this.stage = "AwaitingHost"
-    const { exit } = process
-    this.restoreExit = () => void (process.exit = exit)
-    Reflect.set(process, "exit", (...code: Parameters<typeof exit>) => {
+    this.interceptExit((...code) => {
       if (!this.isStopping) this.run(this.dispose, () => process.exit(...code))
       else if (isFailure(Number(code[0] ?? process.exitCode ?? 0))) this.end(() => process.exit(...code))
     })
   }
 
+  /** Replaces `process.exit` until the end. A call that only reacts to our own rejection is ignored. */
+  private interceptExit(onExit: (...code: Parameters<typeof process.exit>) => void): void {
+    if (this.restoreExit !== undefined) return
+    const { exit } = process
+    this.restoreExit = () => void (process.exit = exit)
+    Reflect.set(process, "exit", (...code: Parameters<typeof exit>) => {
+      if (!this.rejections.isDelivering) onExit(...code)
+    })
+  }
+
   private readonly drain = Effect.gen({ self: this }, function*() {
     this.stage = "Draining"
-    const deadline = now() + drainTimeout()
+    const deadline = now() + ShutdownTimeouts.drainTimeout()
     this.requests.close()
     while (this.requests.openRequests > 0 && now() < deadline) {
       yield* Effect.sleep(pollMillis.requests)
@@ -159,6 +164,7 @@ class SignalShutdown {
   /** Each runtime finishes its running jobs, interrupts its calls and releases its layers. */
   private readonly dispose = Effect.suspend(() => {
     this.stage = "Disposing"
+    this.interceptExit(process.exit)
     process.on("uncaughtException", this.onUncaught)
     // Disposal is uninterruptible, so the timeout applies to a promise.
     const disposeAll = Effect.promise(() => Promise.all([...this.runtimes.keys()].map(disposeOrLog)))

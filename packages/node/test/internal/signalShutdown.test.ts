@@ -122,6 +122,30 @@ describe("open requests", () => {
     expect(small.response.setHeader).not.toHaveBeenCalled()
     expect(late.response.setHeader).toHaveBeenCalledWith("connection", "close")
   })
+
+  it.each([[0, 5000], [9000, 9000]])(
+    "that stall, with a timeout of %i ms, delay `close` by %i ms",
+    async (millis, limit) => {
+      const { closeIdleConnections, name, request, server } = await start()
+      await RaftNode.runtime(`${name} 2`, Layer.effectDiscard(ShutdownTimeouts.register("Node", millis))).context()
+      request().socket.writableLength = 1
+      server.close()
+      await pass(limit - 1)
+      request().response.emit("close")
+      expect(closeIdleConnections).not.toHaveBeenCalled()
+      await pass(1)
+      expect(closeIdleConnections).toHaveBeenCalledOnce()
+    }
+  )
+
+  it("that are still streaming do not keep idle connections open", async () => {
+    const { closeIdleConnections, request, server } = await start()
+    const { response, socket } = request()
+    response.writableEnded = false
+    socket.writableLength = 1
+    server.close()
+    expect(closeIdleConnections).toHaveBeenCalledOnce()
+  })
 })
 
 describe("a pending call", () => {
@@ -150,6 +174,17 @@ describe("a pending call", () => {
     assert.deepStrictEqual(events, [])
     await pass(200)
     assert.deepStrictEqual(events, clean)
+  })
+
+  it.each([false, true])("cannot end a slow stop from its `catch` (in a host: %s)", async (isInHost) => {
+    const { events, runtime, send, signals } = await start(Effect.sleep(7000))
+    RaftNode.disposeBeforeExit(runtime)
+    if (isInHost) signals.on("SIGTERM", () => process.exit(0))
+    runtime.runPromise(Effect.never).catch(() => process.exit(1))
+    await send("SIGTERM", 6000)
+    assert.deepStrictEqual(events, [])
+    process.exit(2)
+    assert.deepStrictEqual(events, ["exit 2"])
   })
 
   it("of a running job gets its own failure", async () => {

@@ -1,10 +1,13 @@
 /**
- * The HTTP/1 servers of this process and their open responses. When a server closes, each response is sent whole,
- * and its connection is then closed instead of kept alive.
+ * The HTTP/1 servers of this process and their open responses. When a server closes, each response gets time to
+ * finish, and its connection is then closed instead of kept alive.
  *
  * A server is found at its first request, through a diagnostics channel of Node. Other runtimes may report none.
  */
+import * as Effect from "effect/Effect"
+import type { Fiber } from "effect/Fiber"
 import * as PackageCopies from "./PackageCopies.ts"
+import * as ShutdownTimeouts from "./ShutdownTimeouts.ts"
 
 interface Closable {
   once(event: "close", listener: () => void): unknown
@@ -22,6 +25,7 @@ interface Socket extends Closable {
 
 interface Response extends Closable {
   readonly headersSent: boolean
+  readonly writableEnded: boolean
   setHeader(name: string, value: string): unknown
 }
 
@@ -46,16 +50,25 @@ class Connections {
   /** The last response of each connection, while it is open. A pipelined response may never emit `close`. */
   private readonly responses = new Map<Socket, Response | undefined>()
   private readonly server: Server
-  private isCloseDeferred = false
+  /** The timer that limits a deferred `closeIdleConnections`, because a client may have stopped reading. */
+  private deferral: Fiber<void> | undefined
 
   constructor(server: Server) {
     this.server = server
     const closeIdle = server.closeIdleConnections?.bind(server)
+    const closeNow = () => {
+      this.deferral = undefined
+      closeIdle?.()
+    }
     // Node counts a connection as idle after `response.end`, even with megabytes unsent. `server.close` calls this
     // method, and would cut off that download.
     server.closeIdleConnections = () => {
-      this.isCloseDeferred = this.isSending
-      if (!this.isCloseDeferred) closeIdle?.()
+      if (this.isSending) {
+        this.deferral ??= Effect.runFork(Effect.delay(Effect.sync(closeNow), ShutdownTimeouts.drainTimeout()))
+      } else {
+        this.deferral?.interruptUnsafe()
+        closeNow()
+      }
     }
   }
 
@@ -81,12 +94,14 @@ class Connections {
   }
 
   private get isSending(): boolean {
-    for (const [socket, response] of this.responses) if (response && socket.writableLength > 0) return true
+    for (const [socket, response] of this.responses) {
+      if (response?.writableEnded && socket.writableLength > 0) return true
+    }
     return false
   }
 
   private onResponseEnd(): void {
-    if (this.isCloseDeferred || !this.server.listening) this.server.closeIdleConnections?.()
+    if (this.deferral !== undefined || !this.server.listening) this.server.closeIdleConnections?.()
   }
 }
 

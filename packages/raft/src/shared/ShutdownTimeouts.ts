@@ -30,3 +30,6 @@ export const during = (owner: Owner, millis: number, wait: Effect.Effect<void>):
 /** The longest registered timeout in milliseconds, or 0. */
 export const longest = (owner: Owner): number =>
   [...timeoutsOf(owner)].reduce((most, { millis }) => Math.max(most, millis), 0)
+
+/** How long a shutdown waits for open requests, and a reload for pending promises, in milliseconds. */
+export const drainTimeout = (): number => Math.max(5000, longest("Node"))
