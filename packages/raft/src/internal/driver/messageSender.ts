@@ -85,9 +85,10 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     const last = Math.min(message.last, tail.start - 1)
     fork(
       storage.read(from, last, maxMessageBytes).pipe(
-        Effect.map((entries) => {
+        Effect.flatMap((entries) => {
           const sent = sendPart(to, message, entries)
           if (sent !== undefined && sent < message.last) unsent(to, sent + 1)
+          return Effect.void
         }),
         Effect.catch(() => {
           unsent(to, from)
