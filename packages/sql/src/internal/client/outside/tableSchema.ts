@@ -2,27 +2,36 @@
 import * as Effect from "effect/Effect"
 import type { SqlError } from "effect/sql"
 import type { Backend } from "../../statements/backend.ts"
-import { tokensOf } from "../../statements/parsing/scanner.ts"
+import { tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import { spell, type TableKeys } from "../../statements/parsing/writtenRows.ts"
 import type { Request } from "../../statements/protocol/statement.ts"
 import * as Errors from "../connection/errors.ts"
 import type { Change } from "./write.ts"
 
 export interface Schema extends TableKeys {
-  /** The events with an effect on other rows that must not happen twice: "insert", "update" or "delete". */
+  /** The events with an effect that must not happen twice: "insert", "delete", "update" or "update of <column>". */
   readonly events: ReadonlySet<string>
 }
 
-/** The event of a trigger that counts or adds rows. One that also deletes, as for a search index, replaces its rows. */
+/** The events of a trigger that counts or adds rows. One that also deletes, as for a search index, replaces rows. */
 const eventsOf = (trigger: string): ReadonlyArray<string> => {
-  const [, event = "", body = ""] = / (insert|update|delete) .*? begin( .*)/s.exec(spell(tokensOf(trigger))) ?? []
-  return / [+-] /.test(body) || / insert into /.test(body) && !/ delete from |\( 'delete' /.test(body) ? [event] : []
+  const [, event = "", columns, body = ""] =
+    / (insert|update|delete) (?:of (.*?) )?on .*? begin( .*)/s.exec(spell(tokensOf(trigger))) ?? []
+  const accumulates = / [+-] /.test(body) || / insert into /.test(body) && !/ delete from |\( 'delete' /.test(body)
+  if (!accumulates) return []
+  if (columns === undefined) return [event]
+  return tokensOf(columns).filter(({ word }) => word !== ",").map((column) => `update of ${unquoted(column)}`)
 }
 
-export const hasSideEffect = ({ request }: Change, { events }: Schema): boolean =>
-  tokensOf(request.sql).some(({ word }) =>
-    word === "replace" ? events.has("insert") || events.has("delete") : word !== "insert" && events.has(word)
-  )
+export const hasSideEffect = ({ request }: Change, { events }: Schema): boolean => {
+  const tokens = tokensOf(request.sql)
+  const namesWatchedColumn = tokens.some((token) => events.has(`update of ${unquoted(token)}`))
+  return tokens.some(({ word }) => {
+    if (word === "replace") return events.has("insert") || events.has("delete")
+    if (word === "update") return events.has("update") || namesWatchedColumn
+    return word === "delete" && events.has("delete")
+  })
+}
 
 const query = `SELECT 'columns' AS list, cid, name FROM pragma_table_info(?1)
   UNION ALL SELECT 'primary key', cid, name FROM pragma_table_info(?1) WHERE pk

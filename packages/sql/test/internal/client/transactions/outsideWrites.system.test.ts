@@ -175,6 +175,17 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
     expect(await drizzle.values("SELECT n FROM mails")).toEqual([[1]])
   })
 
+  test("runs a write again if a trigger watches only other columns", async ({ contended, drizzle }) => {
+    await drizzle.run(
+      `CREATE TABLE users (name, email, seen); INSERT INTO users VALUES (0, 0, 0);
+      CREATE TRIGGER audit AFTER UPDATE OF name, "Email" ON users BEGIN INSERT INTO log VALUES (new.email); END`
+    )
+    const assign = (column: string) => contended((n) => drizzle.run(`UPDATE users SET ${column} = ${n}`))
+    await assign("seen")
+    expect(await assign("`EMAIL`").catch(inspect)).toContain("tx, not db")
+    expect(await drizzle.values("SELECT n FROM log")).toEqual([[1]])
+  })
+
   test("does not lose a replayed row to a cascade", async ({ contended, drizzle }) => {
     await drizzle.run("CREATE TABLE carts (id PRIMARY KEY); CREATE TABLE lines (id REFERENCES carts ON DELETE CASCADE)")
     const outcome = contended(async () => {
