@@ -8,11 +8,12 @@
  * | 0 | 0.1.0 |
  * | 1 | 0.2.0 |
  * | 2 | 0.6.0 |
+ * | 3 | 0.9.0 |
  */
 import type { Membership } from "./Membership.ts"
 
 /** The newest level that this version supports. */
-export const newest = 2
+export const newest = 3
 
 /** The version to which a cluster can roll back while it is below the newest level. */
 export const rollbackVersion = "0.5.0"
