@@ -23,6 +23,9 @@ const added = [
   "\"maxClients\""
 ]
 
+/** The newest feature level rises. Releases before 0.9.0 declare it with the literal type `2`. */
+const newestLevel = /FeatureLevel.* cannot be used as before\. Type 'number' is not assignable to type '2'/
+
 /** Allowed differences from the releases before 0.7.0, each with its reason. */
 const acceptedBefore070 = [
   // Only `Replicated.Service` creates these classes. Their functions have gained arguments, and may return more.
@@ -90,7 +93,7 @@ describe("exports", () => {
     const packages = globSync("{effect-raft,@effect-raft/*}", { cwd: join(old, "node_modules") })
     assert.isAtLeast(packages.length, 5)
     const problems = compare(packages, old, current, join(work, release, "packages"))
-    const accepted = releasesSince("0.7.0").includes(release) ? [] : acceptedBefore070
+    const accepted = [newestLevel, ...releasesSince("0.7.0").includes(release) ? [] : acceptedBefore070]
     assert.strictEqual(problems.filter((problem) => !accepted.some((each) => each.test(problem))).join("\n"), "")
   })
 

@@ -12,14 +12,19 @@ export interface Member {
   readonly address: string
 }
 
-export const start = Effect.fnUntraced(function*(directory: string, members: ReadonlyArray<Member>, self: Member) {
+export const start = Effect.fnUntraced(function*(
+  directory: string,
+  members: ReadonlyArray<Member>,
+  self: Member,
+  config: { readonly featureLevel?: number } = {}
+) {
   const { address, id } = self
   const scope = yield* Scope.make()
   const stop = Scope.close(scope, Exit.void)
   yield* Effect.addFinalizer(() => stop)
   const node = Sql.layer({ id, bootstrap: { members }, file: join(directory, `${id}.db`) }).pipe(
     Layer.provide([FileStorage.layer({ directory: join(directory, id) }), TcpTransport.layer({ listen: address })]),
-    Layer.provide(RaftConfig.layer({ requestTimeout: 60_000 }))
+    Layer.provide(RaftConfig.layer({ requestTimeout: 60_000, ...config }))
   )
   const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
   return { sql: Context.get(services, SqlClient.SqlClient), raft: Context.get(services, Raft.Raft), stop }

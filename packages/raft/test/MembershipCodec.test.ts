@@ -55,7 +55,7 @@ describe("an encoded membership", () => {
 
   it("is rejected if its format or cluster ID is invalid", () => {
     const membership = new TextDecoder().decode(MembershipCodec.encode(plain))
-    for (const cluster of [`"format":3`, `"format":1,"origin":1`, `"format":1,"origin":1.5`, `"origin":4711`]) {
+    for (const cluster of [`"format":99`, `"format":1,"origin":1`, `"format":1,"origin":1.5`, `"origin":4711`]) {
       assert.isUndefined(MembershipCodec.decode(new TextEncoder().encode(`{${cluster},"membership":${membership}}`)))
     }
   })

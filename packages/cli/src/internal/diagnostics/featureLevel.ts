@@ -37,7 +37,8 @@ export const print = (report: FeatureLevelReport | null): ReadonlyArray<string> 
   if (report === null) return []
   const { current, newest, outdated, unknown } = report
   if (current === newest) return ["", `Feature level ${current}.`, ...outdated.map((id) => tooOld(id, current))]
-  const version = current < FeatureLevel.newest ? ` to effect-raft ${FeatureLevel.rollbackVersion}` : ""
+  const release = FeatureLevel.rollbackVersionAt(current)
+  const version = release === undefined ? "" : ` to effect-raft ${release}`
   const reason = current === 0 ? "not upgraded, or `maxLogFormat: 0`" : "not upgraded"
   const awaited = [...outdated.map((id) => `${id} (${reason})`), ...unknown.map((id) => `${id} (unreachable)`)]
   const next = awaited.length === 0

@@ -5,7 +5,9 @@ import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
 import * as NodeError from "../connection/nodeError.ts"
+import * as PollNodes from "../connection/pollNodes.ts"
 import * as Retry from "../connection/retry.ts"
+import * as LevelReport from "../diagnostics/featureLevel.ts"
 import * as HelpText from "../flags/helpText.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
@@ -15,14 +17,25 @@ const isRetryable = (error: NodeError.Any): boolean =>
   error._tag === "NotLeader" || (error._tag === "NoLeader" && error.anyResponded)
   || (error._tag === "MembershipError" && error.reason === "Pending")
 
+/** In the middle of an upgrade, a leader on the older release would report that there is nothing to finalize. */
+const checkUpgraded = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
+  const report = LevelReport.of(yield* PollNodes.make(cluster))
+  if (report === null || report.outdated.length === 0 || report.current === report.newest) return
+  return yield* nothingChanged(
+    `feature level ${report.newest} is not supported by ${report.outdated.join(", ")}. `
+      + "Upgrade effect-raft on every member, and remove any `maxLogFormat: 0`"
+  )
+})
+
 /** Returns the feature levels before and after. */
 const finalize = Effect.fnUntraced(
   function*(cluster: Connect.Cluster) {
-    const { id, status: { featureLevel: previous } } = yield* FindLeader.find(cluster)
-    const node = cluster.operator.node(id)
+    const { id, node, status } = yield* FindLeader.find(cluster)
+    const previous = status.featureLevel
     if (previous === undefined || node.finalize === undefined) {
       return yield* nothingChanged(`${id} runs effect-raft 0.5.0 or older. Upgrade effect-raft on every member`)
     }
+    if (LevelReport.supportedBy(status) < FeatureLevel.newest) yield* checkUpgraded(cluster)
     return { previous, featureLevel: yield* node.finalize }
   },
   (attempt) => Retry.retry(attempt, { isRetryable }),
@@ -42,7 +55,8 @@ export const command = Command.make(
   Command.withShortDescription("Finish an upgrade of effect-raft, which ends rollback"),
   Command.withDescription(
     "Raises the cluster to the newest feature level. Every member must be running and upgraded. This cannot be undone: "
-      + `effect-raft ${FeatureLevel.rollbackVersion} can no longer open the data. ${HelpText.exitCodes}`
+      + `effect-raft ${FeatureLevel.rollbackVersionAt(FeatureLevel.newest - 1)} and older can no longer open the data. `
+      + HelpText.exitCodes
   ),
   Command.withExamples([{ command: "effect-raft finalize", description: "Finalize once all members are upgraded" }])
 )

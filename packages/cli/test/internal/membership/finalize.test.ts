@@ -5,20 +5,23 @@ import * as RunningCluster from "../../RunningCluster.ts"
 
 const options = { config: { featureLevel: 1 }, priorities: { n1: 2 } }
 
-it.effect("status advises finalize until the cluster is finalized", () =>
-  Effect.gen(function*() {
-    const { effectRaft } = yield* RunningCluster.make(options)
-    assert.include(
-      (yield* effectRaft("status")).out,
-      "Feature level 1: the cluster can roll back to effect-raft 0.5.0.\n"
-        + "All members support level 2: run `effect-raft finalize` (ends rollback)."
-    )
-    assert.match((yield* effectRaft("finalize")).out, /is now at feature level 2\.\n.*upgrade your backup jobs/)
-    assert.include((yield* effectRaft("finalize")).out, "Cluster raft is already at feature level 2.")
-    assert.match((yield* effectRaft("status")).out, /\nFeature level 2\.$/)
-    const { featureLevel } = JSON.parse((yield* effectRaft("status", "--json")).out)
-    assert.deepStrictEqual(featureLevel, { current: 2, newest: 2, outdated: [], unknown: [] })
-  }).pipe(RunningCluster.seeded))
+it.effect.each([[1, "0.5.0"], [2, "0.8.0"]] as const)(
+  "status advises finalize at level %i",
+  ([level, release]) =>
+    Effect.gen(function*() {
+      const { effectRaft } = yield* RunningCluster.make({ ...options, config: { featureLevel: level } })
+      assert.include(
+        (yield* effectRaft("status")).out,
+        `Feature level ${level}: the cluster can roll back to effect-raft ${release}.\n`
+          + "All members support level 3: run `effect-raft finalize` (ends rollback)."
+      )
+      assert.match((yield* effectRaft("finalize")).out, /is now at feature level 3\.\n.*upgrade your backup jobs/)
+      assert.include((yield* effectRaft("finalize")).out, "Cluster raft is already at feature level 3.")
+      assert.match((yield* effectRaft("status")).out, /\nFeature level 3\.$/)
+      const { featureLevel } = JSON.parse((yield* effectRaft("status", "--json")).out)
+      assert.deepStrictEqual(featureLevel, { current: 3, newest: 3, outdated: [], unknown: [] })
+    }).pipe(RunningCluster.seeded)
+)
 
 it.effect("finalize changes nothing while a member is down, and names it", () =>
   Effect.gen(function*() {
@@ -28,5 +31,5 @@ it.effect("finalize changes nothing while a member is down, and names it", () =>
     const { code, err } = yield* effectRaft("finalize")
     assert.strictEqual(code, 2)
     assert.include(err, "no response from n3")
-    assert.include((yield* effectRaft("status")).out, "Level 2 needs n3 (unreachable).")
+    assert.include((yield* effectRaft("status")).out, "Level 3 needs n3 (unreachable).")
   }).pipe(RunningCluster.seeded))

@@ -1,7 +1,7 @@
 /** Finalizes an upgrade on request, and logs whether the cluster can still roll back. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { newest, rollbackVersion } from "../../engine/data/membership/FeatureLevel.ts"
+import { newest, rollbackVersionAt } from "../../engine/data/membership/FeatureLevel.ts"
 import { isLeader, type State } from "../../engine/data/State.ts"
 import * as Finalization from "../../engine/rules/cluster/Finalization.ts"
 import { type Fatal, MembershipError, NotLeader, Unknown } from "../../RaftError.ts"
@@ -63,17 +63,20 @@ export const report = Effect.fnUntraced(function*({ config, current }: NodeConte
   const { state } = current
   const level = Finalization.currentLevel(state)
   if (state.log.last === 0 || level >= (Finalization.supportedBy(state, state.id) ?? 0)) return
-  const until = config.featureLevel === newest
-    ? `all members support level ${newest}, because \`featureLevel\` is ${newest}`
+  const [version, target] = [rollbackVersionAt(level), config.featureLevel ?? 0]
+  const endsRollback = (next: number) => next > level && rollbackVersionAt(next) !== version
+  const until = endsRollback(target)
+    ? `all members support level ${target}, because \`featureLevel\` is ${target}`
     : `you run \`effect-raft finalize\` or set \`featureLevel\` to ${newest}`
   yield* Effect.logInfo(
-    `the cluster is at feature level ${level}. It can roll back to effect-raft ${rollbackVersion} until ${until}`
+    `the cluster is at feature level ${level}. It can roll back to effect-raft ${version} until ${until}`
   )
   yield* changes.pipe(
-    Stream.filter(({ featureLevel }) => featureLevel === newest),
+    Stream.map(({ featureLevel = 0 }) => featureLevel),
+    Stream.filter(endsRollback),
     Stream.take(1),
-    Stream.runForEach(() =>
-      Effect.logInfo(`${state.id} is at feature level ${newest}, and can no longer roll back to ${rollbackVersion}`)
+    Stream.runForEach((reached) =>
+      Effect.logInfo(`${state.id} is at feature level ${reached}, and can no longer roll back to ${version}`)
     ),
     Effect.forkScoped
   )

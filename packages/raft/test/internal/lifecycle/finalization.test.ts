@@ -107,6 +107,25 @@ describe("an upgraded cluster", () => {
     }).pipe(logTo(lines))
   })
 
+  it.effect("rises only to the level of its setting, and logs the rollback of each level", () => {
+    const lines: Array<string> = []
+    return Effect.gen(function*() {
+      const nodes = yield* start(["n3"], { config: { featureLevel: 2 } })
+      for (const _ of [1, 2]) yield* nodes.restart("n3")
+      assert.deepStrictEqual(yield* nodes.levels, [2, 2, 2])
+      yield* nodes.finalize
+      assert.deepStrictEqual(yield* nodes.levels, [3, 3, 3])
+      assert.deepStrictEqual(lines.filter((line) => line.includes("roll back")), [
+        "the cluster is at feature level 1. It can roll back to effect-raft 0.5.0 until all members support level 2, "
+        + "because `featureLevel` is 2",
+        "n3 is at feature level 2, and can no longer roll back to 0.5.0",
+        "the cluster is at feature level 2. It can roll back to effect-raft 0.8.0 until you run "
+        + "`effect-raft finalize` or set `featureLevel` to 3",
+        "n3 is at feature level 3, and can no longer roll back to 0.8.0"
+      ])
+    }).pipe(logTo(lines))
+  })
+
   for (const witnesses of [[], ["n3"]]) {
     it.effect(`is not finalized while a ${witnesses.length > 0 ? "witness" : "voter"} is rolled back or down`, () =>
       Effect.gen(function*() {

@@ -13,9 +13,21 @@
 import type { Membership } from "./Membership.ts"
 
 /** The newest level that this version supports. */
-export const newest = 3
+export const newest: number = 3
 
-/** The version to which a cluster can roll back while it is below the newest level. */
+/**
+ * The release to which a cluster at this level can roll back until it is finalized: the last one that lacks the next
+ * level. Level 0 counts as level 1, which needs no finalization. Undefined from the newest level on.
+ *
+ * @since 0.9.0
+ */
+export const rollbackVersionAt = (level: number): string | undefined => ["0.5.0", "0.5.0", "0.8.0"][level]
+
+/**
+ * The version to which a cluster can roll back while it is below level 2.
+ *
+ * @deprecated Use `rollbackVersionAt`.
+ */
 export const rollbackVersion = "0.5.0"
 
 /** The level of a cluster with this membership. */
