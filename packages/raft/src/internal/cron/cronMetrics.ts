@@ -1,7 +1,7 @@
 /** Exports the gauges of a cron job, in each process that runs the job. */
 import * as Effect from "effect/Effect"
+import { hasTestClock } from "../primitives/wallClock.ts"
 import { exportGauges } from "../work/workGauges.ts"
-import { hasTestClock } from "./cronClock.ts"
 import { describe, nextChange } from "./cronOverview.ts"
 import type { ReplicatedCron } from "./cronService.ts"
 

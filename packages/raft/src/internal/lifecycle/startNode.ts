@@ -171,7 +171,7 @@ const stepOf = Effect.map(
 const explanationOf =
   (
     { alarms, clock, current }: NodeContext,
-    { applier, clients }: Effect.Success<ReturnType<typeof assemble>>,
+    { applier, clients, dates }: Effect.Success<ReturnType<typeof assemble>>,
     handshake: PeerHandshake
   ) =>
   (index: Index | undefined): Effect.Effect<Explain.Explanation> =>
@@ -195,7 +195,7 @@ const explanationOf =
             ? view
             : { ...view, isSnapshotWithheld: isUntrustedFor(applier.guard, current.state, view.id) }
         ),
-        reasons: [...new Set(reasons.concat(waiting ?? [], misconfiguration ?? []))],
+        reasons: [...new Set(reasons.concat(dates.warnings.all, waiting ?? [], misconfiguration ?? []))],
         blocked: serving.reason ?? null,
         holdsReads: serving.reads === "Hold",
         ...waiting !== undefined && { waiting },

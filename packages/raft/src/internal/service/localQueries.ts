@@ -30,10 +30,13 @@ export type Rerun = (request: QueryRequest, last: QueryResult) => QueryResult
 /** A request to re-run several queries in a single read of the state machine. */
 export class RerunBatch {
   readonly run: (rerun: Rerun) => void
+  /** The queries that have no result yet. */
+  readonly firstRequests: ReadonlyArray<QueryRequest>
   /** The query that ran most recently. */
   newest: QueryRequest | undefined
 
-  constructor(run: (rerun: Rerun) => void) {
+  constructor(run: (rerun: Rerun) => void, firstRequests: ReadonlyArray<QueryRequest> = []) {
     this.run = run
+    this.firstRequests = firstRequests
   }
 }

@@ -18,6 +18,9 @@ export interface Leadership {
   readonly silence: number
 }
 
+/** Rounds a time down. The margin covers the rounding error of a monotonic clock that a test has set to a date. */
+export const wholeMillis = (time: number): number => Math.floor(time + 0.001)
+
 export class ClusterTime {
   private readonly clock: Clock.Clock
   /** The latest timestamp in the log, and the local time at which this node applied its entry. */
@@ -53,7 +56,12 @@ export class ClusterTime {
       this.offset = Math.max(atLastContact, atLastIssue) - own
     }
     this.issuedAt = own
-    return Math.floor(own + this.offset)
+    return wholeMillis(own + this.offset)
+  }
+
+  /** How far the last result of `now` was ahead of the monotonic clock. */
+  get lead(): number {
+    return this.offset
   }
 
   private monotonic(): number {

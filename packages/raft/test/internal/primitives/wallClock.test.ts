@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Clock, Cron, Effect, Layer, Metric } from "effect"
 import { Locks, ReplicatedCron } from "effect-raft"
 import { TestClock } from "effect/testing"
-import { sleepUntil } from "../../../src/internal/cron/cronClock.ts"
+import { sleepUntil } from "../../../src/internal/primitives/wallClock.ts"
 
 const day = 86_400_000
 

@@ -1,8 +1,8 @@
-/** How a cron job waits for a time of day. */
+/** How a cron job or a service with dates waits for a time of day. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 
-/** How often a waiting job reads the clock, which may be adjusted, and the skew that it reports. In milliseconds. */
+/** How often a waiting node reads the clock, which may be adjusted, and the skew that cron reports. In milliseconds. */
 export const clockTolerance = 60_000
 
 /**
@@ -15,9 +15,11 @@ export const hasTestClock = Effect.map(
 )
 
 /** A real timer ignores clock adjustments and stops while the machine is suspended, so a long sleep could end late. */
+export const maxSleep = Effect.map(hasTestClock, (isTest) => isTest ? Infinity : clockTolerance)
+
 export const sleepUntil = Effect.fnUntraced(function*(time: number) {
-  const maxSleep = (yield* hasTestClock) ? Infinity : clockTolerance
+  const longest = yield* maxSleep
   for (let now = yield* Clock.currentTimeMillis; now < time; now = yield* Clock.currentTimeMillis) {
-    yield* Effect.sleep(Math.min(maxSleep, time - now))
+    yield* Effect.sleep(Math.min(longest, time - now))
   }
 })

@@ -1,0 +1,76 @@
+/**
+ * The date that queries see on this node, and the wait that keeps them from seeing an overdue row.
+ *
+ * A read index is not enough for that. After an outage, a new leader confirms reads as soon as its first entry is
+ * committed, but the entry with the new date, which expires the rows, comes later.
+ */
+import type * as Clock from "effect/Clock"
+import type { State } from "../../../engine/data/State.ts"
+import { currentLevel } from "../../../engine/rules/cluster/Finalization.ts"
+import { NotLeader } from "../../../RaftError.ts"
+import { nowOf } from "../../../shared/Monotonic.ts"
+import type { Notes } from "../../../Transport.ts"
+import type { ReadVerdict } from "../../machine/applyTarget.ts"
+import * as Calendar from "../../primitives/calendar.ts"
+import type { SessionTable } from "../sessions/sessionTable.ts"
+import { wholeMillis } from "../time/clusterTime.ts"
+import { tolerance } from "./clockVote.ts"
+import type { ClusterDate } from "./clusterDate.ts"
+
+export interface Options extends Pick<Calendar.Calendar, "serviceOf"> {
+  readonly clock: Clock.Clock
+  readonly current: { readonly state: State }
+  readonly dates: Pick<ClusterDate, "confirmed" | "lead">
+  readonly notes: Pick<Notes, "isReadBy">
+  readonly sessionTable: Pick<SessionTable, "date" | "now">
+  /** The cluster time of the next time-driven state change. */
+  readonly due: () => number
+}
+
+export class QueryDate implements Calendar.DateSource {
+  private readonly options: Options
+  private lastReturned = 0
+
+  constructor(options: Options) {
+    this.options = options
+  }
+
+  get logged(): Calendar.DateOffset | undefined {
+    return this.options.sessionTable.date
+  }
+
+  get needsFinalization(): boolean {
+    const { state } = this.options.current
+    return state.log.last > 0 && currentLevel(state) < Calendar.dateLevel
+  }
+
+  /** The date stays below that of a pending change, and steps back only as the logged date does. */
+  forQuery(): number {
+    const { clock, dates, due, sessionTable: { date: logged, now } } = this.options
+    const estimate = wholeMillis(nowOf(clock) + dates.lead)
+    const steady = Math.max(estimate, Calendar.floorAfter(this.lastReturned, estimate))
+    const limit = Math.ceil(Calendar.dateAt(logged, due())) - 1
+    return this.lastReturned = Math.max(Math.min(steady, limit), Calendar.dateAt(logged, now))
+  }
+
+  /** See `ApplyTarget.admitRead`. */
+  readonly admitRead = (query: unknown, isStale: boolean, waited: number): ReadVerdict => {
+    const { clock, dates: { confirmed }, due, serviceOf, sessionTable: { date: logged, now } } = this.options
+    const id = serviceOf(query)
+    if (id === undefined || (isStale && logged !== undefined)) return "Serve"
+    if (logged === undefined || confirmed?.index !== logged.index) return this.obstacleFor(id) ?? "Hold"
+    // After a pause of the process, a read arrives together with the tick for a deadline that has long passed. A change
+    // that was due at the last entry has had its turn, because `onDue` may leave rows for later.
+    const next = due()
+    const isOverdue = next > now && Calendar.dateAt(logged, next) + tolerance < nowOf(clock) - waited + confirmed.lead
+    return isOverdue ? "Hold" : "Serve"
+  }
+
+  /** The error for a read that would wait for the date in vain. */
+  private obstacleFor(service: string): ReadVerdict | undefined {
+    const { current: { state: { id, leader } }, notes } = this.options
+    if (this.needsFinalization) return Calendar.notFinalized(service)
+    const cannotAsk = leader !== undefined && leader !== id && notes.isReadBy?.(leader) === false
+    return cannotAsk ? new NotLeader({ leader }) : undefined
+  }
+}

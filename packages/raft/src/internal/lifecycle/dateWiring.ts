@@ -1,0 +1,26 @@
+/** Wires up the cluster's date, and connects the services that have `time: "date"` to it. */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { StateMachine } from "../../StateMachine.ts"
+import { ClusterDate, type Options as DateOptions } from "../commands/date/clusterDate.ts"
+import { QueryDate } from "../commands/date/queryDate.ts"
+import type { SessionTable } from "../commands/sessions/sessionTable.ts"
+import { typedMachine } from "../machine/typedMachine.ts"
+import { maxSleep } from "../primitives/wallClock.ts"
+
+export interface Options extends Pick<DateOptions, "current" | "limits" | "notes" | "wake"> {
+  readonly sessionTable: SessionTable
+}
+
+export const make = Effect.fnUntraced(function*(options: Options) {
+  const [clock, machine] = [yield* Clock.Clock, yield* StateMachine]
+  const run = Effect.runSyncWith(yield* Effect.context<never>())
+  const calendar = typedMachine.find(machine)?.calendar
+  const warn = (message: string) => run(Effect.logWarning(message))
+  const dates = new ClusterDate({ ...options, clock, hostsDates: calendar !== undefined, warn })
+  if (calendar === undefined) return { dates, admitRead: undefined, maxSleep: undefined }
+  const due = () => machine.due?.(options.sessionTable.agreed) ?? Number.POSITIVE_INFINITY
+  const queryDate = new QueryDate({ ...options, clock, dates, due, serviceOf: calendar.serviceOf })
+  calendar.source = queryDate
+  return { dates, admitRead: queryDate.admitRead, maxSleep: yield* maxSleep }
+})
