@@ -23,8 +23,8 @@ const added = [
   "\"maxClients\""
 ]
 
-/** The newest feature level rises. Releases before 0.9.0 declare it with the literal type `2`. */
-const newestLevel = /FeatureLevel.* cannot be used as before\. Type 'number' is not assignable to type '2'/
+/** The newest feature level rises, and its literal type with it. */
+const newestLevel = /FeatureLevel\.newest cannot be used as before\. Type '\d+' /
 
 /** Allowed differences from the releases before 0.7.0, each with its reason. */
 const acceptedBefore070 = [

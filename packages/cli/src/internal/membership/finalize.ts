@@ -42,6 +42,8 @@ const finalize = Effect.fnUntraced(
   Effect.mapError((error) => NodeError.toFailure(error))
 )
 
+const lastOutdated = FeatureLevel.rollbackVersionAt(FeatureLevel.newest - 1)
+
 export const command = Command.make(
   "finalize",
   { json: Output.flag, ...Connect.flags },
@@ -55,8 +57,7 @@ export const command = Command.make(
   Command.withShortDescription("Finish an upgrade of effect-raft, which ends rollback"),
   Command.withDescription(
     "Raises the cluster to the newest feature level. Every member must be running and upgraded. This cannot be undone: "
-      + `effect-raft ${FeatureLevel.rollbackVersionAt(FeatureLevel.newest - 1)} and older can no longer open the data. `
-      + HelpText.exitCodes
+      + `effect-raft ${lastOutdated} and older can no longer open the data. ${HelpText.exitCodes}`
   ),
   Command.withExamples([{ command: "effect-raft finalize", description: "Finalize once all members are upgraded" }])
 )

@@ -13,7 +13,7 @@
 import type { Membership } from "./Membership.ts"
 
 /** The newest level that this version supports. */
-export const newest: number = 3
+export const newest = 3
 
 /**
  * The release to which a cluster at this level can roll back until it is finalized: the last one that lacks the next
