@@ -85,11 +85,8 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     const last = Math.min(message.last, tail.start - 1)
     fork(
       storage.read(from, last, maxMessageBytes).pipe(
-        Effect.flatMap((entries) => {
-          const sent = sendPart(to, message, entries)
-          if (sent !== undefined && sent < message.last) unsent(to, sent + 1)
-          return Effect.void
-        }),
+        Effect.map((entries) => sendPart(to, message, entries) ?? message.last),
+        Effect.map((sent) => sent < message.last ? unsent(to, sent + 1) : undefined),
         Effect.catch(() => {
           unsent(to, from)
           return options.onUnreadable(to, from, last)

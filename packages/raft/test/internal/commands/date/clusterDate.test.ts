@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Effect, Random, Stream } from "effect"
-import { Locks, Replicated } from "effect-raft"
+import { Locks, Raft, Replicated } from "effect-raft"
 import * as Dated from "../../../fixtures/DatedCluster.ts"
 
 const { Auctions, day, expiry, handlers, hour, initial, scenario, today, year } = Dated
@@ -185,5 +185,47 @@ scenario(
       }
     }
     yield* Effect.all([n3.deploy(after), Effect.sleep(1500), expectAll(all, 1)])
+  }
+)
+scenario("a wrong clock is named once in each log, and in explain until it is corrected", {}, function*(...all) {
+  const named = /the clock of n3 is 365d ahead/g
+  const explained = Effect.forEach(
+    all,
+    ({ run }) =>
+      Effect.map(
+        run(Raft.Raft.use((raft) => raft.explain())),
+        ({ reasons }) => reasons.join().match(named)?.length ?? 0
+      )
+  )
+  all[2].host.skew = year
+  assert.deepStrictEqual(yield* Effect.delay(explained, 35_000), [1, 1, 1])
+  all[2].host.skew = 0
+  assert.deepStrictEqual(yield* Effect.delay(explained, 25_000), [0, 0, 0])
+  assert.deepStrictEqual(all.map(({ host }) => host.log.match(/the clock of/g)?.length), [1, 1, 1])
+})
+
+scenario("clocks that are wrong one after another form no majority", {}, function*(...all) {
+  yield* all[0].list(day)
+  for (const { host } of all.toReversed()) {
+    host.skew = year
+    yield* Effect.andThen(Effect.sleep(11_000), expectAll(all, 1))
+    host.skew = 0
+  }
+})
+
+scenario("a leader that gets no other clock does not trust its own", {}, function*(n1) {
+  yield* n1.list(day)
+  Object.assign(n1.host, { notes: "without dates", skew: year })
+  assert.notStrictEqual((yield* Effect.flip(n1.stamp))._tag, "Fatal")
+  n1.host.notes = "delivered"
+  yield* expectAll([n1], 1)
+})
+
+scenario(
+  "a cluster without dates sends no clocks",
+  { release: Auctions.toLayer(initial, handlers, expiry) },
+  function*(...all) {
+    for (const node of all) yield* Effect.all([node.lead, node.stamp, node.get, Effect.sleep(4000)])
+    assert.deepStrictEqual(all.map(({ host }) => host.dateMessages), [0, 0, 0])
   }
 )

@@ -1,0 +1,76 @@
+import { assert } from "@effect/vitest"
+import { Effect, Fiber, Layer, Option, Stream } from "effect"
+import { Locks, MemoryNetwork, Raft, Replicated } from "effect-raft"
+import { Auctions, day, hour, type Node, scenario, today } from "../../../fixtures/DatedCluster.ts"
+
+const [get, stamp] = [Auctions.use((each) => each.Get()), Auctions.use((each) => each.Stamp())]
+const stale = Auctions.use((each) => each.Get({}, { consistency: "stale" }))
+const watched = Effect.map(Stream.runHead(Replicated.watch(Auctions, "Get")), Option.getOrThrow)
+const readLock = Locks.Locks.use((locks) => locks.Holder({ name: "a" }))
+
+const clientOf = Effect.fnUntraced(function*({ cluster, status }: Node) {
+  const { cluster: name, members } = yield* status
+  return Replicated.client([Auctions, Locks.Locks], { cluster: name, members }).pipe(
+    Layer.provide(MemoryNetwork.layerTransport),
+    Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, cluster.network))
+  )
+})
+
+scenario("a read that arrives during a pause waits for the deadlines in that pause", { nodes: 1 }, function*(n1) {
+  yield* Effect.all([n1.list(1000), n1.pause, Effect.sleep(hour)])
+  const read = yield* Effect.forkChild(n1.get, { startImmediately: true })
+  yield* n1.cluster.resume(n1.id)
+  const { now, open } = yield* Fiber.join(read)
+  assert.deepStrictEqual(open, [])
+  assert.closeTo(now, yield* today, 70)
+})
+
+scenario("only the service's own reads and watches wait for the date", {}, function*(_, n2) {
+  n2.host.notes = "without dates"
+  yield* Effect.all([n2.deploy(), n2.run(Raft.ready)])
+  const held = yield* Effect.forEach([n2.get, n2.run(watched)], (read) => Effect.forkChild(read))
+  yield* Effect.all([n2.run(readLock), n2.run(stale), Effect.sleep(500)])
+  assert.deepStrictEqual(held.map((read) => read.pollUnsafe()), [undefined, undefined])
+  n2.host.notes = "delivered"
+  for (const read of held) assert.closeTo((yield* Fiber.join(read)).now, yield* today, 70)
+})
+
+scenario("a new watch has today's date although nothing has been logged", { nodes: 1 }, function*(n1) {
+  yield* Effect.all([n1.run(watched), Effect.sleep(day)])
+  assert.closeTo((yield* n1.run(watched)).now, yield* today, 70)
+})
+
+scenario("stale reads keep the date in a partition, and stop before a deadline", {}, function*(n1, n2) {
+  yield* Effect.all([n1.list(8000), n2.get, n2.isolate, Effect.sleep(5000)])
+  assert.closeTo((yield* n2.run(stale)).now, yield* today, 70)
+  const { now, open } = yield* Effect.delay(n2.run(stale), 5000)
+  assert.deepStrictEqual(open.map(Math.ceil), [now + 1])
+})
+
+scenario("a remote client gets the date in commands, queries and watches", {}, function*(n1) {
+  for (const call of [stamp, get, watched]) {
+    assert.closeTo((yield* Effect.provide(call, yield* clientOf(n1))).now, yield* today, 70)
+  }
+})
+
+scenario("without a side channel, a follower refers to the leader", { notes: "absent" }, function*(n1, n2) {
+  assert.closeTo((yield* n1.get).now, yield* today, 70)
+  assert.deepInclude(yield* Effect.flip(n2.get), { _tag: "NotLeader", leader: "n1" })
+})
+
+scenario(
+  "below feature level 3, every call names the command to run",
+  { config: { featureLevel: 2 } },
+  function*(...all) {
+    const [n1, n2] = all
+    for (const call of [stamp, get, stale, watched]) {
+      const error = yield* Effect.flip(n2.run(call))
+      assert.deepInclude(error, { _tag: "Busy", kind: "ServicePending" })
+      assert.match(error.message, /app\/Auctions .* `effect-raft finalize`/)
+    }
+    const calls = Effect.all([Effect.flip(stamp), Effect.flip(get), readLock], { concurrency: "unbounded" })
+    const [command, query] = yield* Effect.provide(calls, yield* clientOf(n1))
+    for (const error of [command, query]) assert.match(String(error), /^Busy.*`effect-raft finalize`/)
+    assert.deepStrictEqual(all.map(({ host }) => host.dateMessages), [0, 0, 0])
+  }
+)
