@@ -1,5 +1,6 @@
 /** All named mutants, in the order of the report. */
 import { join } from "node:path"
+import { dates } from "./dates.ts"
 import { durability } from "./durability.ts"
 import { elections } from "./elections.ts"
 import { exactlyOnce } from "./exactlyOnce.ts"
@@ -32,6 +33,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...durability,
   ...releases,
   ...states,
+  ...dates,
   ...work,
   ...shutdown,
   ...parts,

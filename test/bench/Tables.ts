@@ -2,6 +2,7 @@ import type { Table } from "./Table.ts"
 import { bundleSize } from "./tables/bundleSize.ts"
 import { clients } from "./tables/clients.ts"
 import { dataSize } from "./tables/dataSize.ts"
+import { dates } from "./tables/dates.ts"
 import { durable } from "./tables/durable.ts"
 import { engine } from "./tables/engine.ts"
 import { everyday } from "./tables/everyday.ts"
@@ -41,7 +42,7 @@ const forUsers = [
 ]
 
 /** The tables that locate a cost inside the library. */
-const forContributors = [engine, forwarding, remoteCpu, http, bundleSize, growth, restart]
+const forContributors = [engine, forwarding, dates, remoteCpu, http, bundleSize, growth, restart]
 
 export const tables: ReadonlyArray<Table> = [...forUsers, ...forContributors]
 

@@ -6,7 +6,7 @@ import { Auctions, day, hour, type Node, scenario, today } from "../../../fixtur
 const [get, stamp] = [Auctions.use((each) => each.Get()), Auctions.use((each) => each.Stamp())]
 const stale = Auctions.use((each) => each.Get({}, { consistency: "stale" }))
 const watched = Effect.map(Stream.runHead(Replicated.watch(Auctions, "Get")), Option.getOrThrow)
-const readLock = Locks.Locks.use((locks) => locks.Holder({ name: "a" }))
+const readLock = Locks.Locks.use((locks) => locks.Token({ name: "a", ticket: "b" }))
 
 const clientOf = Effect.fnUntraced(function*({ cluster, status }: Node) {
   const { cluster: name, members } = yield* status
