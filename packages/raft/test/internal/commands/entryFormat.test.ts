@@ -15,6 +15,7 @@ const metadataOf = (random: SeededRandom): EntryMetadata => {
     ...((kind === "tick" || random.happens()) && { time: random.pick([0, 1, 2 ** 40, 2 ** 48 - 1]) }),
     ...((kind === "numbered" || kind === "cancelled") && { numbered }),
     ...(kind === "cancelled" && { isCancelled: true }),
+    ...(kind === "tick" && random.happens() && { date: random.pick([0, Date.UTC(2027, 0, 1), 2 ** 48 - 1]) }),
     ...(kind === "session" && { key: bytesOf(random, 8) }),
     ...(random.between(0, 4) === 0 && { agreed: random.pick([[], [""], ["app/A", "ü".repeat(100)]]) }),
     ...((kind === "command" || kind === "numbered") && { command: bytesOf(random, random.pick([0, 1, 300])) })

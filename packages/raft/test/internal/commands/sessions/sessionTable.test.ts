@@ -197,7 +197,7 @@ describe("a snapshot", () => {
   it.effect("is rejected if a newer version wrote its session table", () =>
     Effect.gen(function*() {
       const { head } = yield* SessionTableSnapshot.take(machineOf([]), opened(3))
-      const later = Uint8Array.from(Buffer.from(Buffer.from(head).toString("latin1").replace(":1,", ":2,"), "latin1"))
+      const later = Uint8Array.from(Buffer.from(Buffer.from(head).toString("latin1").replace(":1,", ":3,"), "latin1"))
       const exit = yield* Effect.exit(
         SessionTableSnapshot.restore(machineOf([]), new SessionTable(), Stream.succeed(later))
       )
