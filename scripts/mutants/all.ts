@@ -20,6 +20,7 @@ import { sqlObservability } from "./sqlObservability.ts"
 import { sqlStorage } from "./sqlStorage.ts"
 import { states } from "./states.ts"
 import { stores } from "./stores.ts"
+import { timeEdits } from "./timeEdits.ts"
 import { work } from "./work.ts"
 
 export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "../.."), [
@@ -34,6 +35,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...releases,
   ...states,
   ...dates,
+  ...timeEdits,
   ...work,
   ...shutdown,
   ...parts,

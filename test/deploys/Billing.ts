@@ -24,6 +24,10 @@ export interface Release {
   readonly ledger?: Ledger.Kind
   readonly initial?: string
   readonly isTimed?: boolean
+  /** Whether `due` and `onDue` have version 2, and keep version 1. */
+  readonly editsDue?: boolean
+  /** Whether the service has dates, and whether it has `toDates`. */
+  readonly dates?: "plain" | "converted"
   readonly id?: string
   /** The service list. `-Other` is retired. Default: `Billing`, `Other`. */
   readonly list?: ReadonlyArray<"Billing" | "Other" | "-Other" | "Unused" | "Extra">
@@ -79,10 +83,14 @@ export const serviceOf = (id: string, release: Release = {}) => {
     ...hasRebate && { Rebate: handlerOf(-10) },
     ...hasCount && { Count: (state: State) => read(state).length }
   }
+  const timed = { due: () => Infinity, onDue: (state: State) => state }
   const layer = key.toLayer(wrap(initial), handlers as never, {
     ...previous && { previous: { Charge: handlerOf(previous) } },
     ...struct === "migrated" && { migrations: [Replicated.migrateFrom(Charges, wrap)] },
-    ...isTimed && { due: () => Infinity, onDue: (state: State) => state }
+    ...isTimed && timed,
+    ...release.editsDue && { dueVersion: 2, previousDue: timed },
+    ...release.dates && { time: "date" },
+    ...release.dates === "converted" && { toDates: (state: State) => state }
   } as never)
   return {
     client: Effect.contextWith((context: Context.Context<never>) =>

@@ -41,6 +41,19 @@ export const edits: Readonly<Record<string, Edit>> = {
   "change the state schema in another way": { after: { struct: "migrated" }, stopsRollback: /app\/Billing/ },
   "change the initial state": { after: { initial: "gift=5 " }, stops: /app\/Billing/, deploysAlone: true },
   "add `due` and `onDue`": { after: { isTimed: true }, stopsRollback: /app\/Billing/ },
+  "change `due` or `onDue`": { before: { isTimed: true }, after: { isTimed: true, editsDue: true } },
+  "remove `due` and `onDue`": { before: { isTimed: true }, after: {}, stops: /app\/Billing/ },
+  "add `time: \"date\"`": { after: { dates: "plain" } },
+  "add `time: \"date\"` to a service that stores times": {
+    before: { isTimed: true },
+    after: { isTimed: true, dates: "converted" },
+    stopsRollback: /app\/Billing.*cannot return/
+  },
+  "remove `time: \"date\"`": {
+    before: { isTimed: true, dates: "plain" },
+    after: { isTimed: true },
+    stops: /app\/Billing.*cannot return/
+  },
   "reorder the services": { after: { list: ["Other", "Billing"] } },
   "add a service": { after: { list: ["Unused", "Billing", "Other"] } },
   "add a service, and use it": {

@@ -145,6 +145,8 @@ class Deployment {
   readonly assertTime = Effect.fnUntraced({ self: this }, function*(id: string, tolerance: number) {
     const { client } = serviceOf(idOf("Billing", this.releases[id]!))
     const time = Number(yield* this.cluster.node(id).run(Effect.flatMap(client, ({ Now }) => Now!())))
+    // A date is not comparable with the cluster time of the other release.
+    if (this.releases[id]!.dates !== undefined) return
     assert.isAtLeast(time, this.#time - tolerance)
     this.#time = time
   })

@@ -88,7 +88,7 @@ it("a stack overflow in due or onDue is rethrown, because other nodes may have a
   }
   const rules = rulesOf(Schema.Any)
   const changes = new DueHandlers({ id: "app/Counter", rules, due: exhausted, onDue: exhausted, log: () => {} })
-  assert.throws(() => changes.dueOf(1), RangeError)
+  assert.throws(() => changes.dueOf(1, ["app/Counter+due"]), RangeError)
   assert.throws(() => changes.change(1, 0, []), RangeError)
 })
 
@@ -97,7 +97,13 @@ it("due is called once per state change, because it may scan the whole state", (
   const due = (state: unknown) => calls.push(state)
   const rules = rulesOf(Schema.Any)
   const changes = new DueHandlers({ id: "app/Counter", rules, due, onDue: undefined, log: () => {} })
-  assert.deepStrictEqual(["a", "a", "b", "b", "a"].map((state) => changes.dueOf(state)), [1, 1, 2, 2, 3])
+  assert.deepStrictEqual(["a", "a", "b", "b", "a"].map((state) => changes.dueOf(state, ["app/Counter+due"])), [
+    1,
+    1,
+    2,
+    2,
+    3
+  ])
   assert.deepStrictEqual(calls, ["a", "b", "a"])
 })
 

@@ -31,8 +31,8 @@ const causes = {
   Upgraded: [
     "a node that always ran the new version has the state",
     "and a node upgraded at that point has",
-    "The initial state, `due` and `onDue` must keep their behaviour, and `migrations` must produce the same state as " +
-    "the handlers."
+    "The initial state must not change, and `migrations` must produce the same state as the handlers. If you edited " +
+    "`due` or `onDue`, raise `dueVersion` by one, and pass the deployed functions as `previousDue`."
   ],
   Replied: ["the new version replies with", "and the deployed version with", "A reply may only gain fields."],
   Alike: [

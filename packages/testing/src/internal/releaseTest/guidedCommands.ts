@@ -200,7 +200,7 @@ export const make = Effect.fnUntraced(function*(versions: Versions, samples: Sam
   const later = namesIn(samples.later)
   const hasNewCommands = [...later].some((name) => !shared.has(name))
   yield* Effect.ignore(Effect.gen(function*() {
-    const { known = [], next = [] } = yield* capabilitiesOf(versions, "new")
+    const { known, next } = yield* capabilitiesOf(versions, "new")
     yield* generator.run({
       node: older,
       version: before,

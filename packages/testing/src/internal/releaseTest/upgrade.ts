@@ -12,6 +12,8 @@ import { Node, type Stuck, timeAfter } from "./machineNode.ts"
 import type { Step } from "./randomCommands.ts"
 import * as Replies from "./replies.ts"
 
+type Capabilities = ReadonlyArray<string>
+
 export interface Versions {
   readonly before: Description
   readonly after: Description
@@ -42,14 +44,24 @@ export interface Outcome {
   readonly hasChanged: boolean
 }
 
-/** Returns the cluster's capabilities before and after the upgrade. Fails if the new version drops a capability. */
+/**
+ * Returns the cluster's capabilities while it runs both versions, and afterwards. Fails if the new version cannot run
+ * with the former.
+ */
 export const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, target: string) {
-  const all = [(yield* before.machine).abilities ?? [], (yield* after.machine).abilities ?? []] as const
-  const [known, next] = all.map((capabilities) => capabilities.filter((each) => !each.startsWith("-")))
-  const lacked = known?.filter((each) => !all[1].includes(each) && !all[1].includes(`-${each}`)) ?? []
-  if (lacked.length === 0) return { known, next }
-  const why = `all members support ${lacked.join(", ")}, but the ${target} version does not`
-  return yield* Effect.fail<Failure>({ _tag: "Stuck", steps: 0, why })
+  const [old, own] = [(yield* before.machine).abilities ?? [], (yield* after.machine).abilities ?? []]
+  const choose = ({ times }: Description, offered: Capabilities, agreed: Capabilities, common = offered) => {
+    const wanted = offered.filter((each) => !each.startsWith("-"))
+    return times?.choose(wanted, { agreed, common, hasLevel3: true, isEnabled: () => true }) ?? wanted
+  }
+  const deployed = choose(before, old, [])
+  const known = choose(before, deployed, deployed, old.filter((each) => own.includes(each)))
+  const lacked = known.filter((each) => !own.includes(each) && !own.includes(`-${each}`) && !after.times?.canLack(each))
+  const why = lacked.length > 0
+    ? `all members support ${lacked.join(", ")}, but the ${target} version does not`
+    : after.times?.conflict(known) ?? after.times?.missingVersion(known)?.reason
+  if (why !== undefined) return yield* Effect.fail<Failure>({ _tag: "Stuck", steps: 0, why })
+  return { known, next: choose(after, own, known) }
 })
 
 /** Returns the reason if the new version drops a capability that the cluster has enabled. */
@@ -73,7 +85,7 @@ export const compare = Effect.fnUntraced(
     const upgrade = Effect.fnUntraced(function*(source: Node, expected: string, position: number, step?: Step) {
       // Use the seed of `older`, so that only an edit makes their replies differ.
       const node = new Node(yield* after.machine, 2)
-      yield* node.restore(yield* source.state, position, capabilities.known ?? [])
+      yield* node.restore(yield* source.state, position, source === older ? capabilities.known : capabilities.next)
       yield* expectSame(source === older ? "Upgraded" : "Alike", expected, yield* node.state, position, step?.name)
       return node
     })
@@ -87,7 +99,7 @@ export const compare = Effect.fnUntraced(
     let upgraded = yield* upgrade(older, initial, 0)
     for (const [offset, step] of steps.entries()) {
       const position = offset + 1
-      const agreed = (step.isShared ? capabilities.known : capabilities.next) ?? []
+      const agreed = step.isShared ? capabilities.known : capabilities.next
       const due = Math.min(reference.due(agreed), (step.isShared ? older : upgraded).due(agreed))
       const later = timeAfter(step.delay, now, due)
       const context = { now: later, hasPassed: later > now, agreed }
@@ -122,6 +134,8 @@ export const compare = Effect.fnUntraced(
         if (states) return yield* Effect.fail<Failure>({ _tag: "Replied", steps: position, states, command: step.name })
       }
     }
+    // End the rollout even if no command needs the new version, so that `toDates` runs.
+    yield* upgraded.apply(undefined, steps.length, { now, hasPassed: false, agreed: capabilities.next })
     return { hasChanged, outcomes }
   }
 )

@@ -418,7 +418,11 @@ export class ReplayCheck {
 
   /** At the end of a shutdown, saves a sole member's checkpoint. */
   get saveCheckpoint(): Effect.Effect<void> {
-    return Effect.asVoid(this.saves.saveNow)
+    return Effect.suspend(() => {
+      // Only this version of `due` can tell that the ticks since the last checkpoint have changed nothing.
+      if (this.isAlone && this.handlers.hasDue) this.trace.activity++
+      return Effect.asVoid(this.saves.saveNow)
+    })
   }
 
   /** Saves a sole member's checkpoint, or only its hashes if the storage has no `files`. */

@@ -1,0 +1,165 @@
+/**
+ * The capabilities that record how each typed service uses time.
+ *
+ * - `ID+due` is version 1 of `due` and `onDue`, and `ID+due@N` a later one. A member advertises each version that it
+ *   has, and the log names the one that runs.
+ * - `ID+date` or `ID+cluster` is the kind of time in the service's state. No member advertises `ID+cluster`, so a
+ *   service without the newer options takes no further room in the handshake.
+ *
+ * All but `ID+due` need feature level 3.
+ */
+import { dueCapability } from "./serviceCapabilities.ts"
+
+type Capabilities = ReadonlyArray<string>
+
+export type TimeKind = "cluster" | "date"
+
+/** How this node's version of a service uses time. */
+export interface TimeUse {
+  readonly id: string
+  /** Undefined if the service has neither asked for dates nor can store a cluster time. */
+  readonly kind: TimeKind | undefined
+  /** Whether the service has `toDates`. */
+  readonly canConvert: boolean
+  /** The versions of `due` and `onDue`, in ascending order. */
+  readonly dueVersions: ReadonlyArray<number>
+}
+
+const kindCapability = (id: string, kind: TimeKind): string => `${id}+${kind}`
+
+const versionCapability = (id: string, version: number): string =>
+  version === 1 ? dueCapability(id) : `${dueCapability(id)}@${version}`
+
+/** `version` is undefined for a kind of time. */
+const parse = (capability: string): { readonly id: string; readonly version: number | undefined } | undefined => {
+  const [, id, kind, version = 1] = /^(.*)\+(?:(cluster|date)|due(?:@(\d+))?)$/s.exec(capability) ?? []
+  return id === undefined ? undefined : { id, version: kind === undefined ? Number(version) : undefined }
+}
+
+export const isKindCapability = (capability: string): boolean => /\+(?:cluster|date)$/.test(capability)
+
+/** The kind comes first, because a full handshake drops the last capabilities. */
+export const advertisedBy = ({ dueVersions, id, kind }: TimeUse): Capabilities => [
+  ...kind === "date" ? [kindCapability(id, kind)] : [],
+  ...dueVersions.map((version) => versionCapability(id, version))
+]
+
+/** The version of a service's `due` and `onDue` that runs; undefined until the cluster has enabled one. */
+export const dueVersionIn = (agreed: Capabilities, id: string): number | undefined => {
+  const versions = agreed.map(parse).flatMap((each) => each?.id === id ? each.version ?? [] : [])
+  return versions.length === 0 ? undefined : Math.max(...versions)
+}
+
+/** The kind of time in a service's state. Below feature level 3, only an enabled `due` shows it. */
+export const kindIn = (agreed: Capabilities, id: string): TimeKind | undefined => {
+  if (agreed.includes(kindCapability(id, "date"))) return "date"
+  return agreed.includes(kindCapability(id, "cluster")) || agreed.includes(dueCapability(id)) ? "cluster" : undefined
+}
+
+/** What the leader knows when it chooses the capabilities. */
+export interface Choice {
+  readonly agreed: Capabilities
+  /** The capabilities that all members advertise. */
+  readonly common: Capabilities
+  readonly hasLevel3: boolean
+  /** Whether a service accepts commands. */
+  readonly isEnabled: (id: string) => boolean
+}
+
+const chooseFor = (use: TimeUse, { agreed, common, hasLevel3, isEnabled }: Choice): Capabilities => {
+  const { dueVersions, id } = use
+  const isDated = hasLevel3 && common.includes(kindCapability(id, "date"))
+  const logged = kindIn(agreed, id)
+  const kind = isDated ? "date" : logged ?? (use.kind === "cluster" && isEnabled(id) ? "cluster" : undefined)
+  // Without `ID+date` beside it, a date service's `ID+due` would record cluster time.
+  const awaitsKind = use.kind === "date" && kind === undefined
+  const canRun = (version: number) =>
+    !awaitsKind && (hasLevel3 || version === 1) && common.includes(versionCapability(id, version))
+  const version = dueVersions.findLast(canRun) ?? dueVersionIn(agreed, id)
+  return [
+    ...hasLevel3 && kind !== undefined && (use.kind !== undefined || agreed.includes(kindCapability(id, kind)))
+      ? [kindCapability(id, kind)]
+      : [],
+    ...version === undefined ? [] : [versionCapability(id, version)]
+  ]
+}
+
+/** Why a node cannot run the logged version of `onDue`. */
+export interface MissingVersion {
+  readonly reason: string
+  /** Whether the node has only older versions. */
+  readonly isRollback: boolean
+}
+
+/** Compares the services of one node with the capabilities in the log. */
+export class TimeCapabilities {
+  readonly #uses: ReadonlyArray<TimeUse>
+
+  constructor(uses: ReadonlyArray<TimeUse> = []) {
+    this.#uses = uses
+  }
+
+  /**
+   * Corrects the capabilities that the leader is about to log. Each service keeps one kind of time and the highest
+   * version that all members have, so a rollback lowers the version. A retired service keeps neither.
+   */
+  choose(wanted: Capabilities, choice: Choice): Capabilities {
+    const chosen = this.#uses.flatMap((use) => chooseFor(use, choice))
+    const isKept = (capability: string) => {
+      const id = parse(capability)?.id
+      if (id === undefined || chosen.includes(capability)) return true
+      return !this.#uses.some((use) => use.id === id) && !choice.common.includes(`-${dueCapability(id)}`)
+    }
+    return [...new Set([...wanted.filter(isKept), ...chosen])]
+  }
+
+  /** Whether the node may apply entries without this capability. It must not have deleted an enabled `due`. */
+  canLack(capability: string): boolean {
+    const parsed = parse(capability)
+    if (parsed?.version === undefined) return parsed !== undefined
+    return this.#uses.every(({ dueVersions, id }) => id !== parsed.id || dueVersions.length > 0)
+  }
+
+  /** Returns an error message if this node would read stored times as the other kind. */
+  conflict(agreed: Capabilities): string | undefined {
+    for (const { canConvert, id, kind } of this.#uses) {
+      const stored = kindIn(agreed, id)
+      if (kind === undefined || stored === undefined || stored === kind || canConvert) continue
+      const remedy = kind === "date"
+        ? "Add the option `toDates` to convert them, or remove time: \"date\""
+        : "Restore that option. A service cannot return to cluster time"
+      return `${id} has run with time: "${stored}", so this version would misread its stored times. ${remedy}`
+    }
+    return undefined
+  }
+
+  missingVersion(agreed: Capabilities): MissingVersion | undefined {
+    for (const { dueVersions, id } of this.#uses) {
+      const version = dueVersionIn(agreed, id)
+      if (version === undefined || dueVersions.length === 0 || dueVersions.includes(version)) continue
+      const isRollback = dueVersions.every((each) => each < version)
+      const remedy = isRollback
+        ? "Start the node with a version that has it"
+        : `Pass that version as \`previousDue\`, with \`dueVersion: ${version + 1}\``
+      return { reason: `${id} needs version ${version} of due and onDue. ${remedy}`, isRollback }
+    }
+    return undefined
+  }
+
+  /** Whether a version or a kind of time has been replaced, so that the next deploy may delete the code for it. */
+  hasReplaced(before: Capabilities, after: Capabilities): boolean {
+    return this.#uses.some(({ id }) =>
+      [dueVersionIn, kindIn].some((read) => read(before, id) !== undefined && read(before, id) !== read(after, id))
+    )
+  }
+
+  /** The warnings of a node that starts below feature level 3. */
+  get levelWarnings(): ReadonlyArray<string> {
+    return this.#uses.flatMap(({ dueVersions, id }) =>
+      dueVersions.filter((version) => version > 1).slice(-1).map((version) =>
+        `${id} has dueVersion ${version}, which needs feature level 3. Only version 1 of due and onDue runs until ` +
+        "you run `effect-raft finalize`"
+      )
+    )
+  }
+}

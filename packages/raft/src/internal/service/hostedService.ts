@@ -1,0 +1,22 @@
+/** What `toLayer` passes to the node that hosts a service. */
+import type { Service } from "./serviceStates.ts"
+import type { StateCodec } from "./upgrade/stateMigrations.ts"
+
+/** See `Replicated.LayerOptions`. */
+export interface TimeEdits {
+  readonly dueVersion?: number | undefined
+  readonly previousDue?: Pick<HostedService, "due" | "onDue"> | undefined
+  readonly toDates?: ((state: unknown, toDate: (clusterTime: number) => number) => unknown) | undefined
+}
+
+/** A service as hosted by a node. */
+export interface HostedService extends Service, TimeEdits {
+  readonly handlers: object
+  readonly snapshots: StateCodec
+  /** See `Replicated.LayerOptions`. */
+  readonly time?: "cluster" | "date" | undefined
+  readonly due: ((state: unknown) => number) | undefined
+  readonly onDue: ((state: unknown, now: number) => unknown) | undefined
+  /** Whether the node hosts the service although the application does not list it. */
+  readonly isDefault?: true
+}

@@ -1,0 +1,61 @@
+/** All members run the same version of `onDue`, and read stored times as the same kind. */
+import type { Row } from "./Mutant.ts"
+
+export const timeEdits: ReadonlyArray<Row> = [
+  {
+    name: "due-version-is-logged-below-level-3",
+    file: "raft/timeCapabilities.ts",
+    find: "(hasLevel3 || version === 1) && ",
+    replace: "",
+    removes: "keeps later versions of `onDue` out of the log until finalization",
+    test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"
+  },
+  {
+    name: "due-version-runs-before-all-have-it",
+    file: "raft/timeCapabilities.ts",
+    find: " && common.includes(versionCapability(id, version))",
+    replace: "",
+    removes: "runs a version of `onDue` only once all members have it",
+    test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"
+  },
+  {
+    name: "missing-due-version-is-ignored",
+    file: "raft/serviceList.ts",
+    find: "this.#times.missingVersion(agreed)",
+    replace: "undefined",
+    removes: "stops a node that lacks the logged version of `onDue`",
+    test: "packages/raft/test/internal/service/dueHandlers.versions.search.test.ts"
+  },
+  {
+    name: "checkpoint-omits-the-last-ticks",
+    file: "raft/replayCheck.ts",
+    find: "this.isAlone && this.handlers.hasDue",
+    replace: "false",
+    removes: "lets an idle sole node roll `onDue` back",
+    test: "packages/raft/test/internal/service/dueHandlers.versions.search.test.ts"
+  },
+  {
+    name: "kind-of-time-switches-silently",
+    file: "raft/serviceList.ts",
+    find: " ?? this.#times.conflict(agreed)",
+    replace: "",
+    removes: "stops a node that would misread stored times",
+    test: "packages/raft/test/internal/service/upgrade/dateConversion.search.test.ts"
+  },
+  {
+    name: "early-data-is-read-as-dates",
+    file: "raft/sessionStateMachine.ts",
+    find: "startsBelowLevel3 && sessionTable.date === undefined",
+    replace: "false",
+    removes: "refuses dates for data from below feature level 3",
+    test: "packages/raft/test/internal/service/upgrade/dateConversion.search.test.ts"
+  },
+  {
+    name: "stored-times-are-not-converted",
+    file: "raft/dateConversion.ts",
+    find: "time + offset",
+    replace: "time",
+    removes: "converts stored cluster times to dates",
+    test: "packages/raft/test/internal/service/upgrade/dateConversion.search.test.ts"
+  }
+]
