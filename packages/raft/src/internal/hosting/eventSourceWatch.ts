@@ -11,6 +11,8 @@ import { type Raft } from "../../Raft.ts"
 import { wait } from "../remote/client/http/longPoll.ts"
 import * as ClientMessages from "../remote/protocol/clientMessages.ts"
 import * as LosslessCodec from "../service/codec/losslessCodec.ts"
+import { classFieldsOf } from "../service/codec/schema/schemaAst.ts"
+import { hasDefault } from "../service/defaults/payloadDefaults.ts"
 import * as Registry from "../service/registry.ts"
 import { handleRequest } from "./clientLayers.ts"
 
@@ -52,14 +54,30 @@ const parseUpdate = (text: string): PlainNews => {
     : { _tag: "Absent", error: { json: JSON.stringify(outcome.refused ?? null), hash } }
 }
 
+type Codec = Schema.Codec<unknown, unknown>
+
+/** Adds the constructor defaults of the omitted fields, as strings. */
+const withDefaults = Effect.fnUntraced(function*({ ast }: Codec, fields: Fields) {
+  const struct = classFieldsOf(ast) ?? ast
+  const omitted = Schema.Struct(Object.fromEntries(
+    (struct._tag === "Objects" ? struct.propertySignatures : [])
+      .filter(({ name, type }) => hasDefault(type) && fields[String(name)] === undefined)
+      .map(({ name, type }) => [String(name), Schema.make<Codec>(type)])
+  ))
+  const defaults = yield* Effect.mapError(omitted.makeEffect({}), (issue) => new Schema.SchemaError(issue))
+  return Object.assign({}, fields, yield* Schema.encodeEffect(Schema.toCodecStringTree(omitted))(defaults))
+})
+
 /** Creates the long poll for a query. Fails if `fields` does not match the query's payload schema. */
 export const make = (service: object, tag: string, fields: Fields): Effect.Effect<NextAnswer, Schema.SchemaError> =>
   Effect.gen(function*() {
     const { id, queries } = Registry.find(service)
     const query = queries[tag]
     if (query === undefined) return yield* Effect.die(new Error(`${id} has no query ${tag}`))
-    const decoded = yield* Schema.decodeUnknownEffect(LosslessCodec.toSchema(query.payload, Schema.toCodecStringTree))(
-      fields
+    const decode = Schema.decodeUnknownEffect(LosslessCodec.toSchema(query.payload, Schema.toCodecStringTree))
+    const decoded = yield* Effect.catch(
+      decode(fields),
+      () => Effect.flatMap(withDefaults(query.payload, fields), decode)
     )
     const payload = yield* Schema.encodeEffect(LosslessCodec.toSchema(query.payload))(decoded)
     return (last) =>

@@ -6,6 +6,7 @@ import * as Millis from "../../../shared/Millis.ts"
 import * as CallSpans from "../../observability/tracing/callSpans.ts"
 import * as Attachment from "../../primitives/attachment.ts"
 import { withChangeWarning } from "../../service/codec/changedPayloads.ts"
+import * as PayloadDefaults from "../../service/defaults/payloadDefaults.ts"
 import { clients, type Described } from "../../service/registry.ts"
 import * as ClientStreams from "../../service/watch/clientStreams.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
@@ -80,8 +81,8 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
           call,
           (resume) => command([described.id, tag, operation.payload.encode(payload)], resume, read)
         )
-      const schema = described.commands[operation.name]?.payload
-      client[tag] = schema === undefined ? send : withChangeWarning(`${described.id}.${tag}`, schema, send)
+      const [label, schema] = [`${described.id}.${tag}`, operation.payloadSchema]
+      client[tag] = PayloadDefaults.forCommand(label, schema, withChangeWarning(label, schema, send))
     }
     const requestOf = ({ options = {}, payload = {}, tag }: Watched) => {
       const [{ consistency }, maxAge] = [options, Millis.ofMaxAge(options.maxAge)]
@@ -94,11 +95,12 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
     for (const [tag, operation] of queries) {
       const call = callOf(tag)
       const read = ReplyDecoder.decoder(operation)
-      client[tag] = (payload, options) =>
+      const send: Operate = (payload, options) =>
         CallSpans.callback(call, (resume) => {
           const { see, ...rest } = requestOf({ tag, payload, options })
           return query(see, rest, resume, read)
         })
+      client[tag] = PayloadDefaults.forQuery(`${described.id}.${tag}`, operation.payloadSchema, send)
     }
     const streams: Streams.Options = {
       poll,

@@ -16,6 +16,7 @@ export interface Operation {
   /** The operation's name in the log, with the prefix of its service and its version. */
   readonly name: string
   readonly payload: Codec
+  readonly payloadSchema: Schema.Codec<unknown, unknown>
   /** Removes all fields from a payload. Defined only if the payload's schema has no fields. */
   readonly prune?: ReturnType<typeof PayloadEncoder.prunerOf>
   /** Converts the payload of a client that has the previous version of the command. */
@@ -52,6 +53,7 @@ export const of = ({ commands, prefix = "", queries }: Described) => {
   const operationOf = ({ name, operation: { error, payload, success, upgrade } }: Callable): Operation => ({
     name: prefix + name,
     payload: PayloadEncoder.make(payload),
+    payloadSchema: payload,
     prune: PayloadEncoder.prunerOf(payload),
     upgrade,
     success: resultCodecOf(success),
