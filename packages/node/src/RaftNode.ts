@@ -19,6 +19,7 @@ import * as RaftConfig from "effect-raft/RaftConfig"
 import type { Fatal, MembershipError } from "effect-raft/RaftError"
 import type { NodeLayer } from "effect-raft/Replicated"
 import type { ReplicatedCron } from "effect-raft/ReplicatedCron"
+import { ChecksHandlerSources } from "effect-raft/shared/HandlerObserver"
 import { logInvalid, NodeLocation } from "effect-raft/shared/NodeSettings"
 import { Storage, type StorageError } from "effect-raft/Storage"
 import { Transport, type TransportError } from "effect-raft/Transport"
@@ -176,7 +177,7 @@ export const layerMemory = <const Selves extends ReadonlyArray<unknown>, E = nev
   Exclude<Exclude<R, Scope>, Provided<Selves[number] | ReplicatedCron>>
 > => {
   const network = Layer.fresh(Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer()))
-  const layers = Layer.merge(MemoryStorage.layer, network)
+  const layers = Layer.mergeAll(MemoryStorage.layer, network, Layer.succeed(ChecksHandlerSources, true))
   return Startup.layer<Selves, E, R, never, never>(services, { node: SoleMember.at("n1"), layers, migrate })
 }
 

@@ -36,9 +36,9 @@ const construct = (name: string, schema: Codec, payload: unknown): Effect.Effect
 }
 
 /** Returns undefined if the schema has no defaults and is not a class, whose constructor takes plain fields. */
-const completerOf = (name: string, schema: Codec): Complete | undefined => {
+const completerOf = (name: string, schema: Codec, guardOf = CompiledParsers.guard): Complete | undefined => {
   if (classFieldsOf(schema.ast) === undefined && !some(schema.ast, hasDefault)) return undefined
-  const isComplete = CompiledParsers.guard(schema)
+  const isComplete = guardOf(schema)
   const isRecursive = some(schema.ast, ({ _tag }) => _tag === "Suspend")
   return (payload) =>
     (isRecursive && isTooDeep(payload)) || isComplete(payload) ? undefined : construct(name, schema, payload)
@@ -76,9 +76,9 @@ export const forQuery = <Options>(name: string, schema: Codec, send: Send<Option
     )
 }
 
-/** Completes the payload of a watch. */
+/** Completes the payload of a watch. A single check is not worth compiling. */
 export const apply = (name: string, schema: Codec | undefined, payload: unknown): Effect.Effect<unknown> =>
-  (schema && completerOf(name, schema))?.(payload === undefined ? {} : payload) ?? Effect.succeed(payload)
+  (schema && completerOf(name, schema, Schema.is))?.(payload === undefined ? {} : payload) ?? Effect.succeed(payload)
 
 /** Wraps an encoder of commands. It runs outside a fiber, so the defaults must be synchronous, as in `make`. */
 export const forEncoder = (

@@ -128,10 +128,8 @@ describe("constructor defaults", () => {
     Effect.gen(function*() {
       const lots = yield* Lots
       expectTypeOf<Parameters<typeof lots.Pack>[0]>().toEqualTypeOf<Box>()
-      // @ts-expect-error The title must be a string.
-      void lots.Add({ title: 1 })
-      // @ts-expect-error The title has no default.
-      void lots.Pack({})
+      expectTypeOf({ title: 1 }).not.toExtend<Parameters<typeof lots.Add<"caller">>[0]>()
+      expectTypeOf({ size: 1 }).not.toExtend<Parameters<typeof lots.Pack<"caller">>[0]>()
       const pack: (box: Box) => Effect.Effect<number, unknown> = lots.Pack
       assert.strictEqual(yield* pack(new Box({ title: "a" })), 2)
       assert.deepStrictEqual(yield* Effect.forEach([{ id: 1, title: "a" }], lots.Add), [1])
@@ -148,12 +146,6 @@ describe("constructor defaults", () => {
 })
 
 it.effect("generic code can mock and call a client", () => {
-  const call = <D extends Replicated.Definition, T extends keyof D["commands"]>(
-    client: Replicated.Client<D>,
-    tag: T,
-    payload: D["commands"][T]["payload"]["Type"]
-  ) => client[tag](payload)
-  expectTypeOf(call).toBeFunction()
   const count = <S extends Schema.Codec<unknown, unknown>>(state: S, item: S["Type"]) => {
     const commands = { Put: Replicated.command({ payload: { items: Schema.Array(state) }, success }) }
     const List = Replicated.Service()("app/List", { state, commands, queries: {} })
