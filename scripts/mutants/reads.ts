@@ -41,8 +41,8 @@ export const reads: ReadonlyArray<Row> = [
   {
     name: "read-before-it-is-applied",
     file: "raft/readQueue.ts",
-    find: "const ready = this.pendingReads.filter(this.isReady)",
-    replace: "const ready = this.pendingReads",
+    find: "(this.isReady(each) ? ready : waiting).push(each)",
+    replace: "ready.push(each)",
     removes: "serves a read only once its index is applied"
   },
   {
