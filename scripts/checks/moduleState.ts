@@ -15,7 +15,7 @@ const perCopy = {
   "only the copy that writes it reads it": `
     attachment.unusedKey declaredData.classKey losslessCodec.failed queryKey.ids queryKey.keys
     queryKey.lastId replies.lostReply spareDescriptors.spares stackSafe.unchangedResult subscriptions.wrapped
-    lazyInsertId.slots TestCluster.noNode timedCheck.impossible`,
+    lazyInsertId.slots Polling.adjustments TestCluster.noNode timedCheck.impossible`,
   "it belongs to the definition of a service, which another copy rejects": `
     attachment.thisCopy InternalCommands.hidden payloadCodecs.strictResults`,
   "the module is the entry point of a process or thread": `

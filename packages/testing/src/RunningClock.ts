@@ -7,12 +7,11 @@
  *
  * @since 0.2.0
  */
+import { isTestClock } from "effect-raft/shared/Polling"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { TestClock } from "effect/testing"
-
-const isTestClock = (clock: Clock.Clock): clock is TestClock.TestClock => "withLive" in clock
 
 /** Before Effect 4.1.2, `TestClock` does not expose its next timer, so time advances in fixed steps. */
 const hidesTimers = (clock: TestClock.TestClock): boolean => !("stateUnsafe" in clock)

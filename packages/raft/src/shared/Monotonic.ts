@@ -15,7 +15,9 @@ import * as Effect from "effect/Effect"
  * @category getters
  * @since 0.4.0
  */
-export const nowOf = (clock: Clock.Clock): number => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000
+export const nowOf = (clock: Clock.Clock): number =>
+  // After a `TestClock` has advanced by decades, the nanoseconds are inexact. Rounding keeps whole milliseconds whole.
+  Math.round(Number(clock.monotonicTimeNanosUnsafe()) / 1000) / 1000
 
 /**
  * The current monotonic time, in milliseconds.

@@ -14,5 +14,5 @@ export {
   type Settlement,
   type TakeOptions
 } from "../internal/work/queueTake.ts"
-export { isTestClock } from "../internal/work/shutdown.ts"
 export { collectInterval, exportGauges, type WorkSample } from "../internal/work/workGauges.ts"
+export { isTestClock } from "./Polling.ts"

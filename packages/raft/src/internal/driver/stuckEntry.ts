@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Index } from "../../engine/data/LogPosition.ts"
 import * as Entries from "../../Entries.ts"
+import * as Polling from "../../shared/Polling.ts"
 import type { SlowEntry, StuckEntries } from "../../StateMachine.ts"
 import type { Storage } from "../../Storage.ts"
 import type { Alarms } from "../alarms/alarms.ts"
@@ -141,7 +142,7 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   const countPoll = ageCounter(options.record)
   let [quietPolls, lastCommit] = [0, 0]
   while (true) {
-    yield* Effect.sleep(quietPolls < idlePolls ? pollInterval : idleInterval)
+    yield* quietPolls < idlePolls ? Effect.sleep(pollInterval) : Polling.sleep(idleInterval)
     const found = stuck?.current()
     const isStuck = found !== undefined && countPoll(found)
     if (isStuck && found.position.index <= snapshot()) stuck?.abandon?.(found.position)

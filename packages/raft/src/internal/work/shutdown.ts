@@ -11,10 +11,10 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
-import * as Predicate from "effect/Predicate"
 import * as Scope from "effect/Scope"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import * as PackageCopies from "../../shared/PackageCopies.ts"
+import { isTestClock } from "../../shared/Polling.ts"
 import * as ShutdownTimeouts from "../../shared/ShutdownTimeouts.ts"
 import * as WorkerGroup from "../../shared/WorkerGroup.ts"
 
@@ -44,13 +44,6 @@ const closingOf = (scope: Scope.Scope) => PackageCopies.stateOf<{ since?: number
  * continues.
  */
 const maxClosingMillis = 60_000
-
-/**
- * Whether the clock is a `TestClock`, on which a sleep may never end.
- *
- * @since 0.8.0
- */
-export const isTestClock = (clock: Clock.Clock): boolean => Predicate.hasProperty(clock, "withLive")
 
 /** Completes if a `TestClock` stands still for a second of real time, because a grace period would then never end. */
 const whenClockStops = Effect.fnUntraced(function*(clock: Clock.Clock) {

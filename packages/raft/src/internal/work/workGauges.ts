@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { Raft } from "../../Raft.ts"
 import * as MetricSeries from "../../shared/MetricSeries.ts"
+import * as Polling from "../../shared/Polling.ts"
 
 /** What a store reports about one queue, cron job, workflow or entity type. Times are in milliseconds. */
 export interface WorkSample {
@@ -76,6 +77,6 @@ export const exportGauges = Effect.fnUntraced(function*<E, R>(
     replace(new Map([...zeros, ...current]).values())
   }
   const update = Effect.matchCause(collect, { onSuccess: publish, onFailure: () => replace([]) })
-  const loop = Effect.forever(Effect.andThen(update, Effect.sleep(collectInterval)))
+  const loop = Effect.forever(Effect.andThen(update, Polling.sleep(collectInterval)))
   yield* Effect.forkScoped(delay === 0 ? loop : Effect.delay(loop, delay))
 })

@@ -1,10 +1,13 @@
 /** Reports the jobs whose last lease has expired. The state machine fails them, so no worker is left to do that. */
 import { Raft } from "effect-raft/Raft"
+import * as Polling from "effect-raft/shared/Polling"
 import * as Work from "effect-raft/shared/Work"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Schedule from "effect/Schedule"
 import { Queues } from "./queuesService.ts"
+
+/** In milliseconds. */
+const pollInterval = 30_000
 
 /** Every member follows the failures, so that a new leader continues. Only the leader logs them. */
 export const report = Effect.gen(function*() {
@@ -22,5 +25,5 @@ export const report = Effect.gen(function*() {
       yield* Work.reportFailure({ kind: "queue", name }, id, Work.leaseExpired)
     }
   })
-  yield* Effect.ignore(poll).pipe(Effect.repeat(Schedule.spaced("30 seconds")), Effect.forkScoped)
+  yield* Effect.ignore(poll).pipe(Effect.andThen(Polling.sleep(pollInterval)), Effect.forever, Effect.forkScoped)
 })

@@ -1,5 +1,7 @@
 /** Queue workers: claim an element, renew its lease and record its result, as `Work.makeTake` directs. */
 import * as Replicated from "effect-raft/Replicated"
+import * as Monotonic from "effect-raft/shared/Monotonic"
+import * as Polling from "effect-raft/shared/Polling"
 import * as Turns from "effect-raft/shared/Turns"
 import * as Work from "effect-raft/shared/Work"
 import * as Effect from "effect/Effect"
@@ -160,17 +162,24 @@ export class Workers {
         isQueued = isWaiting
         isRepeat = false
         if (isWaiting) yield* Turns.requestProbes(queues)
-        const notifications = isWaiting
-          ? Replicated.watch(Queues, "MustAsk", { queue: name, ticket: ticket.current() })
-          : Replicated.watch(Queues, "IsReady", { queue: name })
-        yield* call(Stream.runHead(Stream.filter(notifications, (response) => response)), Number.POSITIVE_INFINITY)
-          .pipe(
-            Effect.provideService(Queues, queues),
-            Effect.timeoutOption(Turns.patience)
-          )
+        yield* this.awaitTurn(name, isWaiting ? ticket.current() : undefined)
       }
     }
   )
+
+  /** Waits until the worker must ask again. `ticket` names its place in the wait queue, if it has one. */
+  private readonly awaitTurn = Effect.fnUntraced({ self: this }, function*(queue: string, ticket: string | undefined) {
+    const isReady = Replicated.watch(Queues, "IsReady", { queue })
+    const until = (results: typeof isReady) =>
+      call(Stream.runHead(Stream.filter(results, (result) => result)), Number.POSITIVE_INFINITY).pipe(
+        Effect.provideService(Queues, this.queues),
+        Effect.raceFirst(Polling.sleep(Turns.patience))
+      )
+    const since = yield* Monotonic.now
+    yield* until(ticket === undefined ? isReady : Replicated.watch(Queues, "MustAsk", { queue, ticket }))
+    // While a test skips years, the worker misses its renewals. A new place would only expire again each day.
+    if ((yield* Monotonic.now) - since > 2 * Turns.patience) yield* until(isReady)
+  })
 
   private semaphoreOf(queue: string): Semaphore.Semaphore {
     const semaphore = this.semaphores.get(queue) ?? Semaphore.makeUnsafe(1)

@@ -2,7 +2,7 @@
  * Finds the queues that a commit has changed. All queues share one table, so a notification does not say which. One
  * query answers that for all waiting queues of a process, and only those with a new due time wake up.
  */
-import { isTestClock } from "effect-raft/shared/Work"
+import * as Polling from "effect-raft/shared/Polling"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { SqlClient } from "effect/sql"
@@ -18,7 +18,8 @@ const changeInterval = 20
 /** The same for the writes that leave no job waiting. Those matter only for the times at which their locks expire. */
 const quietInterval = 1000
 
-const pause = (millis: number) => Effect.clockWith((clock) => isTestClock(clock) ? Effect.void : Effect.sleep(millis))
+const pause = (millis: number) =>
+  Effect.clockWith((clock) => Polling.isTestClock(clock) ? Effect.void : Effect.sleep(millis))
 
 export class DueWatcher {
   readonly #table: JobTable
@@ -76,7 +77,7 @@ export class DueWatcher {
   run(): Effect.Effect<never> {
     let hasWarned = false
     const step = Effect.map(this.#step(), () => hasWarned = false)
-    const polling = Effect.forever(Effect.delay(this.onChange, this.#pollInterval))
+    const polling = Polling.every(this.#pollInterval, this.onChange)
     return Effect.raceFirst(
       polling,
       Effect.forever(Effect.catchCause(step, (cause) => {

@@ -2,6 +2,7 @@
 import type * as Part from "effect-raft/Part"
 import * as MetricSeries from "effect-raft/shared/MetricSeries"
 import * as Monotonic from "effect-raft/shared/Monotonic"
+import * as Polling from "effect-raft/shared/Polling"
 import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -130,6 +131,6 @@ export const make = ({ file, runningQueries, statements }: Observed, options: Op
       wrap: (backend) => stats.wrap(backend),
       metrics: seriesOf(stats, waiting, sizes),
       details,
-      run: Effect.raceFirst(stats.slowLog.run, Effect.forever(Effect.delay(takeSample, sampleInterval)))
+      run: Effect.raceFirst(stats.slowLog.run, Polling.every(sampleInterval, takeSample))
     }
   })

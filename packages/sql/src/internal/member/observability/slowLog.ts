@@ -2,6 +2,7 @@
  * The slow-statement log. It is rate-limited, and holds only redacted SQL. The node's own fiber writes it, so that the
  * lines carry no caller's log annotations.
  */
+import * as Polling from "effect-raft/shared/Polling"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 
@@ -81,6 +82,6 @@ export class SlowLog {
 
   readonly run: Effect.Effect<never> = Effect.raceFirst(
     Effect.forever(Effect.andThen(this.#hasPending.await, this.#flush)),
-    Effect.forever(Effect.delay(this.#endPeriod, period))
+    Polling.every(period, this.#endPeriod)
   )
 }

@@ -8,6 +8,7 @@
  */
 import type { Raft } from "effect-raft/Raft"
 import { Busy, type Fatal, type NotLeader, type Unknown } from "effect-raft/RaftError"
+import * as Polling from "effect-raft/shared/Polling"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -107,7 +108,7 @@ class Upgrader implements FormatUpgrade {
         const { isComplete } = yield* supportOf(this.#raft)
         if (!isEmpty && isComplete) yield* this.#upgrade
       }))
-      if (this.#stored < newest) yield* Effect.sleep(pollInterval)
+      if (this.#stored < newest) yield* Polling.sleep(pollInterval)
       this.#delay = Math.max(0, this.#delay - pollInterval)
     }
   })

@@ -1,5 +1,6 @@
 /** Moves the cluster through the phases of a change of SQLite version. See `versionRecord.ts`. */
 import type { Raft } from "effect-raft/Raft"
+import * as Polling from "effect-raft/shared/Polling"
 import type { RepairControl } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import { describe, isForeign, type Refusal } from "../../sqlite/versions/versionRecord.ts"
@@ -103,7 +104,7 @@ export const run = (options: Options): Effect.Effect<unknown> => {
   const step = Effect.ignoreCause(Effect.andThen(openIfDue(options), advance(options)))
   const phases = Effect.andThen(
     gate.until(() => gate.record !== undefined),
-    Effect.forever(Effect.andThen(step, Effect.sleep(pollInterval)))
+    Effect.forever(Effect.andThen(step, Polling.sleep(pollInterval)))
   )
   return Effect.all([phases, Voting.run(gate, raft), snapshotEachChange(options), rebuildAfterRefusal(options)], {
     concurrency: "unbounded"

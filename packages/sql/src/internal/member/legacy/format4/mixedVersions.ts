@@ -3,6 +3,7 @@
  * members hash the written rows, and the divergence check compares them.
  */
 import type { Raft } from "effect-raft/Raft"
+import * as Polling from "effect-raft/shared/Polling"
 import * as Effect from "effect/Effect"
 import type { Database } from "../../../sqlite/database/database.ts"
 import { bytesAt } from "../../../sqlite/files/briefAccess.ts"
@@ -44,7 +45,7 @@ export const verifyWhenEqual = <E>(
   isUpgraded: () => boolean
 ): Effect.Effect<never> =>
   Effect.gen(function*() {
-    yield* Effect.sleep(isUpgraded() ? upgradedInterval : pollInterval)
+    yield* Polling.sleep(isUpgraded() ? upgradedInterval : pollInterval)
     const { id, leader } = yield* raft.status
     if (leader !== id || !(yield* versionsOf(raft)).every((each) => each === version)) return
     if (yield* call("isUnverified")) yield* scan
