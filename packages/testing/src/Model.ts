@@ -52,7 +52,7 @@ export interface Model<State, Action, Result> {
  */
 export interface TimedModel<State, Action, Result> extends Omit<Model<State, Action, Result>, "apply"> {
   /**
-   * Returns the next state and the result of the action. `now` is the cluster time that the action's handler received,
+   * Returns the next state and the result of the action. `now` is the time or date that the action's handler received,
    * so the service must be a typed one. The test passes `now` only if the function declares it, without a default
    * value. It then ignores `kindOf`.
    */

@@ -205,6 +205,27 @@ export const transfer: Fault = requestFault(
   })
 )
 
+/** From a second to a year, in milliseconds. */
+const clockErrors = [1000, 60_000, 86_400_000, 365 * 86_400_000]
+
+/**
+ * Moves a node's wall clock forward or back by up to a year, and corrects it after a transfer of leadership, at which
+ * the cluster compares its clocks. Half of the time the node is the leader. `all` does not include this fault.
+ *
+ * @category faults
+ * @since 0.9.0
+ */
+export const wrongDate: Fault = {
+  name: "wrong-date",
+  happen: Effect.fnUntraced(function*(controls) {
+    const { setClock = () => Effect.void } = controls
+    const id = yield* victim(controls)
+    const millis = (yield* oneOf(clockErrors.flatMap((error) => [error, -error]))) ?? 0
+    const inject = Effect.all([setClock(id, millis), randomDelay, transfer.happen(controls), randomDelay])
+    yield* Effect.ensuring(inject, setClock(id, -millis))
+  })
+}
+
 /**
  * Takes a snapshot on the leader, which compacts the log.
  *

@@ -43,6 +43,7 @@ import { type Request, RequestTimes } from "./internal/testCluster/requestTimes.
 import * as RestoreCheck from "./internal/testCluster/restoreCheck.ts"
 import { type Ground, SimulatedCluster, type Traits } from "./internal/testCluster/simulatedCluster.ts"
 import * as SimulatedHttp from "./internal/testCluster/simulatedHttp.ts"
+import { type StartDate, startOf } from "./internal/testCluster/startDate.ts"
 import * as TimedCheck from "./internal/testCluster/timedCheck.ts"
 import * as Linearizability from "./Linearizability.ts"
 import type { Model, TimedModel } from "./Model.ts"
@@ -54,6 +55,7 @@ export type { Release } from "./internal/testCluster/nodeVersions.ts"
 export {
   scenario,
   type ScenarioCluster,
+  type ScenarioHost,
   type ScenarioNode,
   type ScenarioOptions
 } from "./internal/testCluster/scenario.ts"
@@ -108,7 +110,7 @@ type AnySubject<Self, Service, State, Action, Result> = Subject<
  * @category models
  * @since 0.1.0
  */
-export interface Options<Config extends RaftConfig.Input = Partial<RaftConfig.Options>> {
+export interface Options<Config extends RaftConfig.Input = Partial<RaftConfig.Options>> extends StartDate {
   readonly seed: number
   /** The number of nodes. Default: 3. */
   readonly nodes?: number
@@ -344,7 +346,11 @@ const reportOf = <State, Action, Result>(
   return { ...common, verdict: "stuck", why, operations: [], faults: {} }
 }
 
-const limitsOf = ({ seed }: Options<RaftConfig.Input>) => ({ seed, maxSteps: 20_000_000 })
+const limitsOf = (options: Options<RaftConfig.Input>) => ({
+  seed: options.seed,
+  start: startOf(options),
+  maxSteps: 20_000_000
+})
 
 /**
  * Runs one simulation and returns its report.

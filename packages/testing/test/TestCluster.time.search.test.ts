@@ -15,14 +15,15 @@ class Links extends Replicated.Service<Links>()("test/Links", {
 }) {}
 
 /** `grace` is a bug: an expired link can still be redeemed for that long. */
-const layerOf = (grace: number) =>
+const layerOf = (grace: number, time: "cluster" | "date" = "cluster") =>
   Links.toLayer(
     {},
     {
       Issue: (all, { key, millis }, _, now) => [{ ...all, [key]: now + millis }, undefined],
       Redeem: (all, { key }, _, now) => [{ ...all, [key]: -1000 }, now < (all[key] ?? -1000) + grace],
       TimeLeft: (all, { key }, _, now) => Math.max(0, (all[key] ?? -1000) - now)
-    }
+    },
+    { time }
   )
 
 interface Action {
@@ -64,6 +65,22 @@ it.each([1, ...ifComplete(2, 3)])(
     assert.includeMembers(redeemed, [true, false])
   }
 )
+
+it("a model gets the dates of a service with dates, which start at `startDate` and ignore a wrong clock", () => {
+  const [subject, start, dates] = [subjectOf(0), Date.UTC(2027, 5, 1), new Set<number>()]
+  const apply = (expiry: number, action: Action, now: number) => {
+    dates.add(now)
+    return subject.model.apply(expiry, action, now)
+  }
+  const report = TestCluster.run(
+    { ...subject, layer: layerOf(0, "date"), model: { ...subject.model, apply } },
+    { seed: 1, startDate: new Date(start), kinds: [Nemesis.wrongDate], faults: 4, clients: 1 }
+  )
+  assert.strictEqual(report.verdict, "good", report.why)
+  assert.deepStrictEqual(report.faults, { "wrong-date": 4 })
+  assert.closeTo(Math.min(...dates), start, 2000)
+  assert.isAtMost(Math.max(...dates), start + report.duration)
+})
 
 it("a model that expires links finds a service that expires them late, and shows the times", () => {
   const report = TestCluster.run(subjectOf(20), { seed: 1 })

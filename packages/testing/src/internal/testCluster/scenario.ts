@@ -4,6 +4,7 @@ import type * as Raft from "effect-raft/Raft"
 import type * as RaftConfig from "effect-raft/RaftConfig"
 import type { Storage } from "effect-raft/Storage"
 import type { Transport } from "effect-raft/Transport"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Layer from "effect/Layer"
@@ -12,6 +13,7 @@ import * as Simulation from "../../Simulation.ts"
 import * as Divergence from "./divergence.ts"
 import { NodeStarts } from "./nodeStarts.ts"
 import { SimulatedCluster, type Traits } from "./simulatedCluster.ts"
+import { type StartDate, startOf } from "./startDate.ts"
 import * as TrackedNetwork from "./trackedNetwork.ts"
 
 /**
@@ -34,15 +36,29 @@ export interface ScenarioNode<Services> {
 }
 
 /**
+ * A node of a `scenario`, with its machine's clock.
+ *
+ * @category models
+ * @since 0.9.0
+ */
+export interface ScenarioHost<Services> extends ScenarioNode<Services> {
+  /**
+   * Moves the node's wall clock, as in `shiftClock("-2 hours")`, and returns its ID. Shifts add up, and outlast
+   * restarts. Timers are not affected.
+   */
+  readonly shiftClock: (by: Duration.Input) => Effect.Effect<string>
+}
+
+/**
  * The cluster of a `scenario`. The nodes are `n1`, `n2` and so on.
  *
  * @category models
  * @since 0.3.0
  */
-export interface ScenarioCluster<Services> {
+export interface ScenarioCluster<Services, Node = ScenarioNode<Services>> {
   /** The node that is leader when the effect runs. `leader.run` and the other operations wait for a leader. */
-  readonly leader: ScenarioNode<Services>
-  readonly node: (id: string) => ScenarioNode<Services>
+  readonly leader: Node
+  readonly node: (id: string) => Node
   /**
    * Restarts a node from its disk, and waits until its layer is built. Dies if the layer fails.
    *
@@ -65,7 +81,7 @@ export interface ScenarioCluster<Services> {
  * @category models
  * @since 0.3.0
  */
-export interface ScenarioOptions<Config extends RaftConfig.Input = Partial<RaftConfig.Options>> {
+export interface ScenarioOptions<Config extends RaftConfig.Input = Partial<RaftConfig.Options>> extends StartDate {
   /** The number of nodes. Default: 3. */
   readonly nodes?: number
   /** Member attributes by node ID. Other members are plain voters. */
@@ -100,7 +116,7 @@ const nodeOf = <Services>(
   { cluster, network, starts }: Setup<Services>,
   isolated: Set<string>,
   find: Effect.Effect<string>
-): ScenarioNode<Services> => {
+): ScenarioHost<Services> => {
   const onNode = (act: (id: string) => Effect.Effect<void>) => Effect.tap(find, act)
   const end = (signal: "stop" | "kill") =>
     onNode((id) => {
@@ -125,7 +141,14 @@ const nodeOf = <Services>(
     stop: end("stop"),
     kill: end("kill"),
     isolate: onNode((id) => Effect.andThen(Effect.sync(() => void isolated.add(id)), network.isolate(id))),
-    pause: onNode((id) => cluster.pause(id))
+    pause: onNode((id) => cluster.pause(id)),
+    shiftClock: (by) =>
+      onNode((id) => {
+        const millis = Duration.toMillis(by)
+        return Number.isFinite(millis)
+          ? cluster.setClock(id, millis)
+          : Effect.die(new Error("shiftClock needs a finite duration"))
+      })
   }
 }
 
@@ -147,7 +170,7 @@ const untilExit = <A, E, R>(program: Effect.Effect<A, E, R>, ended: Effect.Effec
 const clusterOf = <Services>(
   setup: Setup<Services>,
   simulation: Simulation.Simulation["Service"]
-): ScenarioCluster<Services> => {
+): ScenarioCluster<Services, ScenarioHost<Services>> => {
   const { cluster, network, starts } = setup
   const isolated = new Set<string>()
   /** Excludes isolated and paused nodes, which may still report themselves as leader. */
@@ -202,10 +225,13 @@ const clusterOf = <Services>(
  */
 export const scenario = <Services, LayerError, A, E>(
   layer: (options: Raft.Options) => Layer.Layer<Services | Raft.Raft, LayerError, Storage | Transport>,
-  program: (cluster: ScenarioCluster<Services>) => Effect.Effect<A, E, Simulation.Simulation | Scope.Scope>,
-  { config, members = {}, nodes = 3, seed = 1 }: ScenarioOptions<RaftConfig.Input> = {}
+  program: (
+    cluster: ScenarioCluster<Services, ScenarioHost<Services>>
+  ) => Effect.Effect<A, E, Simulation.Simulation | Scope.Scope>,
+  { config, members = {}, nodes = 3, seed = 1, startDate }: ScenarioOptions<RaftConfig.Input> = {}
 ): Effect.Effect<A, E> =>
   Effect.suspend(() => {
+    const start = startOf({ startDate })
     const ids = Array.from({ length: nodes }, (_, index) => `n${index + 1}`)
     const all = { ids, traits: members, config: { ...slowTimers, ...config }, ground: undefined }
     const cluster = new SimulatedCluster<Services>({ releases: [{ layer }], ...all }, seed)
@@ -225,7 +251,7 @@ export const scenario = <Services, LayerError, A, E>(
       yield* expectSameStates(cluster)
       return result
     })
-    return Effect.flatMap(Simulation.runWatched(started, { seed, maxSteps }), ({ duration, ending }) => {
+    return Effect.flatMap(Simulation.runWatched(started, { seed, start, maxSteps }), ({ duration, ending }) => {
       if (ending._tag === "Done") return ending.exit
       const paused = ids.filter((id) => cluster.host(id)?.isPaused).map((id) => `. ${id} is paused`)
       return Effect.die(new Error(`the scenario did not end: ${stallReason(ending, duration)}${paused.join("")}`))

@@ -1,7 +1,7 @@
 import * as Simulation from "@effect-raft/testing/Simulation"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
-import { Cause, Clock, Effect, Fiber, Layer, Schema } from "effect"
+import { Cause, Clock, Context, Effect, Fiber, Layer, Schema } from "effect"
 import { Raft, Replicated } from "effect-raft"
 
 class Counter extends Replicated.Service<Counter>()("test/Counter", {
@@ -15,8 +15,37 @@ class Counter extends Replicated.Service<Counter>()("test/Counter", {
   })
 }
 
+class HostClock extends Context.Service<HostClock, Clock.Clock>()("test/HostClock") {}
+
 const add = (amount: number) => Counter.use((counter) => counter.Add({ amount }))
 const total = Counter.use((counter) => counter.Total())
+
+describe("a scenario's clocks", () => {
+  const startDate = "2027-03-01"
+
+  it.effect("start at `startDate`, and a shift moves one of them, across a restart", () =>
+    TestCluster.scenario(
+      (options) => Layer.merge(Counter.layer(options), Layer.effect(HostClock, Clock.Clock)),
+      (cluster) =>
+        Effect.gen(function*() {
+          yield* cluster.node("n2").shiftClock("-2 hours")
+          yield* cluster.start(yield* cluster.node("n2").kill)
+          const now = yield* Clock.currentTimeMillis
+          const read = (id: string) => cluster.node(id).run(HostClock.use((clock) => clock.currentTimeMillis))
+          assert.closeTo(now, Date.parse(startDate), 10_000)
+          assert.deepStrictEqual([yield* read("n1"), yield* read("n2")], [now, now - 7_200_000])
+        }),
+      { startDate }
+    ))
+
+  it.effect.each(["soon", -1, Number.NaN])("reject the start date %s", (startDate) =>
+    Effect.gen(function*() {
+      const cause = yield* Effect.flip(
+        Effect.sandbox(TestCluster.scenario(Counter.layer, () => Effect.void, { startDate }))
+      )
+      assert.include(Cause.pretty(cause), "startDate must be a date in 1970 or later")
+    }))
+})
 
 describe("a scenario", () => {
   for (const end of ["stop", "kill", "isolate", "pause"] as const) {
