@@ -273,3 +273,25 @@ describe("the cases for `keep`", () => {
     ([, keep]) => Effect.map(run(keep), (result) => assert.deepStrictEqual(result, { failed: [], skipped: 3 }))
   )
 })
+
+class Stamps extends Replicated.Service<Stamps>()("test/Stamps", {
+  state: Schema.Finite,
+  commands: { Stamp: Replicated.command({ success: Schema.Finite }) },
+  queries: { Now: Replicated.query({ success: Schema.Finite }) }
+}) {}
+
+it.effect.each([["cluster", 0], ["date", Date.UTC(2027, 0, 1)]] as const)(
+  "handlers get a fixed time: %s",
+  ([time, expected]) =>
+    Effect.gen(function*() {
+      const { machine } = Stamps.toLayer(
+        0,
+        { Stamp: (_, __, ___, now) => [now, now], Now: (_, __, ___, now) => now },
+        { time }
+      )
+      const subject = { machine, commands: [Stamps.encodeCommand("Stamp", {})], queries: [{ tag: "Now", payload: {} }] }
+      const recorded = yield* StateMachineTest.record(subject)
+      assert.deepStrictEqual([...recorded.replies, ...recorded.answers], [`${expected}`, `${expected}`])
+      for (const [, check] of StateMachineTest.cases({ ...subject, histories: { recorded } })) yield* check
+    })
+)
