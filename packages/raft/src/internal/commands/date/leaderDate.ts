@@ -31,8 +31,15 @@ type Stage =
   /** `bounds` is the result that has confirmed the date. */
   | { readonly _tag: "Confirmed"; readonly date: ConfirmedDate; readonly bounds: Bounds | undefined }
 
+/**
+ * A round repeats its question until a vote is decisive. Each repetition is a vote of its own, because a clock that was
+ * wrong at the previous one may have been corrected since.
+ */
 interface Round {
-  readonly vote: ClockVote
+  /** The votes by the time of their question. */
+  readonly votes: Map<number, ClockVote>
+  /** The vote that counts. */
+  vote: ClockVote
   readonly startedAt: number
   askedAt: number
 }
@@ -68,21 +75,34 @@ export class LeaderDate {
 
   /** Starts a vote if one is due, and asks for the clocks until the vote is decisive. */
   poll(now: number, wallLead: number): void {
-    const { id, limits, send, voters } = this.options
+    const { id, limits, send } = this.options
     if (this.round === undefined || now >= this.nextRoundAt) {
-      this.round = { vote: new ClockVote(voters()), startedAt: now, askedAt: Number.NEGATIVE_INFINITY }
-      this.round.vote.add(id, { low: wallLead, high: wallLead })
+      const vote = this.newVote(wallLead)
+      this.round = { votes: new Map(), vote, startedAt: now, askedAt: Number.NEGATIVE_INFINITY }
       this.nextRoundAt = now + askInterval
     }
-    const { askedAt, vote } = this.round
+    const { askedAt, vote, votes } = this.round
     if (vote.isDecisive || now - askedAt < limits.heartbeatInterval) return
     this.round.askedAt = now
-    for (const to of vote.voters) if (to !== id) send(to, { _tag: "AskClock", sentAt: now })
+    const next = this.newVote(wallLead)
+    votes.set(now, next)
+    for (const to of next.voters) if (to !== id) send(to, { _tag: "AskClock", sentAt: now })
+  }
+
+  private newVote(wallLead: number): ClockVote {
+    const vote = new ClockVote(this.options.voters())
+    vote.add(this.options.id, { low: wallLead, high: wallLead })
+    return vote
   }
 
   receive(now: number, from: NodeId, { date, sentAt }: Extract<Message, { _tag: "Clock" }>): void {
-    if (this.round === undefined || sentAt < this.round.startedAt || sentAt > now) return
-    this.round.vote.add(from, { low: date - now, high: date - sentAt })
+    const { options: { limits }, round } = this
+    const vote = round?.votes.get(sentAt)
+    if (round === undefined || vote === undefined) return
+    // A member that was paused reads its clock long after the others, so it counts only if no majority has responded.
+    if (round.vote.bounds !== undefined && now - sentAt > limits.electionTimeout) return
+    vote.add(from, { low: date - now, high: date - sentAt })
+    if (vote.bounds !== undefined && !round.vote.isDecisive) round.vote = vote
   }
 
   /** `timeLead` is how far the cluster time is ahead of the monotonic clock. It is constant during a term. */

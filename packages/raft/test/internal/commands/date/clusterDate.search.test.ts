@@ -142,4 +142,7 @@ const run = (seed: number) => {
   )
 }
 
-it.effect.each(Seeds.several(20, 100, 4))("a minority of wrong clocks moves no date, under faults: seed %d", run)
+it.effect.each(Seeds.keeping([9], Seeds.several(20, 100, 2)))(
+  "a minority of wrong clocks moves no date, under faults: seed %d",
+  run
+)
