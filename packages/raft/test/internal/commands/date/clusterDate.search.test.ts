@@ -142,7 +142,8 @@ const run = (seed: number) => {
   )
 }
 
-it.effect.each(Seeds.keeping([9], Seeds.several(20, 100, 2)))(
+// Seed 4 has slow clocks. In seed 9, one clock is corrected and another goes wrong during a disputed vote.
+it.effect.each(Seeds.keeping([4, 9], Seeds.several(20, 100, 0)))(
   "a minority of wrong clocks moves no date, under faults: seed %d",
   run
 )
