@@ -2,8 +2,9 @@
 import { assert } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { execFile, spawn } from "node:child_process"
+import { hash } from "node:crypto"
 import { once } from "node:events"
-import { mkdirSync } from "node:fs"
+import { mkdirSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
@@ -50,40 +51,65 @@ const run = (...args: ReadonlyArray<string>) =>
     )
   })
 
+const checksums = (directory: string) =>
+  readdirSync(directory, { recursive: true, withFileTypes: true }).filter((each) => each.isFile())
+    .map(({ name, parentPath }) => `${name} ${hash("sha256", readFileSync(join(parentPath, name)))}`).sort()
+
+type Features = Pick<Settings, "usesPeers" | "hasCron" | "hasOffers">
+
 interface Programs {
   readonly old: string
   readonly current: string
 }
 
+const imported = ["ShopLoad.ts", "Offers.ts"].map((name) => join(import.meta.dirname, name))
+
 /** Bundles a program with the packages of a release, and with those of this version. */
 export const programsOf = async (release: Release, name: "shop" | "shopOnRaftNode"): Promise<Programs> => ({
-  old: await bundleProgram(release, sources[name], join(import.meta.dirname, "ShopLoad.ts")),
+  old: await bundleProgram(release, sources[name], ...imported),
   current: programOf(name)
 })
 
 /** Starts the members on the old version, and a client on each version. */
 export const make = Effect.fnUntraced(function*(
   { current, old }: Programs,
-  options: Pick<Settings, "usesPeers" | "hasCron"> = {}
+  options: Features = {}
 ) {
   const root = yield* temporaryDirectory
   const members = (yield* freePorts(3)).map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
   const started: Array<Effect.Success<ReturnType<typeof start>>> = []
-  const launch = (program: string, id: string) =>
+  const launch = (program: string, id: string, more?: Features) =>
     Effect.tap(
-      start(program, { ...options, id, members, directory: join(root, id), storage: id === "n3" ? "sqlite" : "files" }),
+      start(program, {
+        ...options,
+        ...more,
+        id,
+        members,
+        directory: join(root, id),
+        storage: id === "n3" ? "sqlite" : "files"
+      }),
       (each) => Effect.sync(() => started.push(each))
     )
   const nodes = yield* Effect.forEach(members, ({ id }) => launch(old, id))
   const clients = [yield* launch(old, "old-client"), yield* launch(current, "new-client")]
   const writes = Effect.suspend(() => Effect.all([...nodes, ...clients].map((each) => each.writes), { concurrency: 5 }))
   /** Restarts members one at a time. The second member is killed, and the others shut down gracefully. */
-  const deploy = Effect.fnUntraced(function*(program: string, positions = [0, 1, 2]) {
+  const deploy = Effect.fnUntraced(function*(program: string, positions = [0, 1, 2], more?: Features) {
     for (const at of positions) {
       yield* nodes[at]!.stop(at === 1 ? "SIGKILL" : "SIGTERM")
-      nodes[at] = yield* launch(program, members[at]!.id)
+      nodes[at] = yield* launch(program, members[at]!.id, more)
       yield* writes
     }
+  })
+  /** Stops a member, and checks that the old version refuses its files and changes none. */
+  const assertRefused = Effect.fnUntraced(function*(at: number) {
+    const { settings: { directory, id }, stop } = nodes[at]!
+    yield* stop("SIGTERM")
+    const before = checksums(directory)
+    const refused = yield* launch(old, id)
+    assert.strictEqual(yield* refused.exitCode, 78, refused.seen.log)
+    assert.include(refused.seen.log, "which this version does not read")
+    assert.deepStrictEqual(checksums(directory), before)
   })
   /** Checks that each member has every acknowledged write exactly once. */
   const verify = Effect.forEach([0, 1, 2], (at) =>
@@ -96,7 +122,8 @@ export const make = Effect.fnUntraced(function*(
     }))
   /** The failed writes of the running processes. */
   const failures = () => [...nodes, ...clients].flatMap(({ seen }) => seen.failed)
-  const cli = (...args: ReadonlyArray<string>) => run(programOf("effect-raft"), ...args, "--nodes", members[0]!.address)
+  const cliOf = (file: string) => (...args: ReadonlyArray<string>) => run(file, ...args, "--nodes", members[0]!.address)
+  const cli = cliOf(programOf("effect-raft"))
   yield* writes
-  return { root, nodes, launch, writes, deploy, verify, failures, cli }
+  return { root, nodes, clients, launch, writes, deploy, assertRefused, verify, failures, cli, cliOf }
 })

@@ -23,6 +23,8 @@ export interface Settings {
   readonly usesPeers?: boolean
   /** Whether `ShopOnRaftNode.ts` has a cron job. */
   readonly hasCron?: boolean
+  /** Whether `ShopOnRaftNode.ts` runs `Offers.ts`. A remote client then opens offers instead of running jobs. */
+  readonly hasOffers?: boolean
 }
 
 export const settings: Settings = JSON.parse(process.argv[2]!)

@@ -2,13 +2,15 @@
 import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
+import { TcpTransport } from "@effect-raft/transport"
 import { ConfigProvider, Cron, DateTime, Effect, Layer, Schedule, Schema } from "effect"
-import { RaftConfig, ReplicatedCron } from "effect-raft"
+import { RaftConfig, Replicated, ReplicatedCron } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
+import { Offers, openUntilExpired } from "./Offers.ts"
 import { address, clientOf, config, Orders, retried, runMain, settings, writeForever } from "./ShopLoad.ts"
 
-const { directory, hasCron, id, members, usesPeers } = settings
+const { directory, hasCron, hasOffers, id, members, usesPeers } = settings
 
 /** A job or a cron run is repeated if its process is killed. */
 const insertOnce = (key: string) =>
@@ -49,13 +51,26 @@ const migrate = SqlClient.SqlClient.use((sql) =>
 
 const member = hasCron === true
   ? Layer.provideMerge(report, RaftNode.layer([...services, ReplicatedCron.layer], { directory, migrate }))
+  : hasOffers === true
+  ? RaftNode.layer([...services, Offers.layer], { directory, migrate })
   : RaftNode.layer(services, { directory, migrate })
 
 /** A remote client may not create the queue's table, so it waits until a member has. */
 const awaitTable = retried(Effect.scoped(Layer.build(SqlQueue.layerStore())))
 
+const seeds = members.map(({ address }) => ({ address }))
+
+const openOffers = Effect.gen(function*() {
+  const [offers, orders] = [yield* Offers, yield* Orders]
+  return yield* writeForever((key: string) => Effect.andThen(openUntilExpired(offers, key), orders.Add({ key })))
+}).pipe(
+  Effect.provide(
+    Layer.provide(Replicated.client([Offers], { members: seeds, requestTimeout: 60_000 }), TcpTransport.layerClient())
+  )
+)
+
 runMain(
   address === undefined
-    ? Effect.provide(Effect.andThen(awaitTable, work), clientOf(members.map(({ address }) => ({ address }))))
+    ? Effect.provide(hasOffers === true ? openOffers : Effect.andThen(awaitTable, work), clientOf(seeds))
     : Effect.provide(work, Layer.provide(member, environment))
 )

@@ -2,8 +2,6 @@
 import { Backup, Restoration } from "@effect-raft/storage"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { hash } from "node:crypto"
-import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { unpack } from "../released/Release.ts"
@@ -12,13 +10,10 @@ import * as ShopCluster from "./ShopCluster.ts"
 const release = "159a3f6"
 const { current, old } = await ShopCluster.programsOf(release, "shop")
 
-const checksums = (directory: string) =>
-  readdirSync(directory, { recursive: true, withFileTypes: true }).filter((each) => each.isFile())
-    .map(({ name, parentPath }) => `${name} ${hash("sha256", readFileSync(join(parentPath, name)))}`).sort()
-
 it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write", () =>
   Effect.gen(function*() {
-    const { cli, deploy, failures, launch, nodes, root, verify, writes } = yield* ShopCluster.make({ current, old })
+    const cluster = yield* ShopCluster.make({ current, old })
+    const { assertRefused, cli, deploy, failures, nodes, root, verify, writes } = cluster
     const OldBackup: typeof Backup = yield* Effect.promise(() =>
       import(join(unpack(release), "node_modules/@effect-raft/storage/dist/Backup.js"))
     )
@@ -57,13 +52,7 @@ it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write
     assert.strictEqual(plan.snapshot.membership.format, 3)
 
     for (const at of [0, 2]) {
-      const { settings: { directory, id }, stop } = nodes[at]!
-      yield* stop("SIGTERM")
-      const before = checksums(directory)
-      const refused = yield* launch(old, id)
-      assert.strictEqual(yield* refused.exitCode, 78, refused.seen.log)
-      assert.include(refused.seen.log, "which this version does not read")
-      assert.deepStrictEqual(checksums(directory), before)
+      yield* assertRefused(at)
       yield* deploy(current, [at])
     }
     yield* verify

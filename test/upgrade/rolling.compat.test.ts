@@ -1,12 +1,17 @@
 /** Rolling upgrades and rollbacks of three `RaftNode` processes from the latest release, with clients of both. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
+import { FeatureLevel } from "effect-raft/engine"
+import { existsSync } from "node:fs"
+import { join } from "node:path"
 import { latest, versions } from "../released/Release.ts"
+import * as Library from "../routine/Library.ts"
 import * as ShopCluster from "./ShopCluster.ts"
 
 /** The parts of `effect-raft status --json` that this test reads. */
 interface Status {
   readonly alarms: ReadonlyArray<unknown>
+  readonly featureLevel: { readonly current: number }
   readonly members: ReadonlyArray<{ readonly id: string; readonly release: string }>
 }
 
@@ -16,8 +21,33 @@ type Cluster = Effect.Success<ReturnType<typeof ShopCluster.make>>
 
 const statusOf = ({ cli }: Cluster) => Effect.map(cli("status", "--json"), ({ out }): Status => JSON.parse(out))
 
+/** Finalizes, after which the release can neither back the cluster up nor open its files. Leaves n1 stopped. */
+const finalize = Effect.fnUntraced(function*({ assertRefused, cli, cliOf, failures, nodes, root, writes }: Cluster) {
+  for (const { seen } of nodes) assert.include(seen.log, `It can roll back to effect-raft ${versions[latest]} until`)
+  assert.include((yield* cli("finalize")).text, `is now at feature level ${FeatureLevel.newest}`)
+  yield* writes
+  const [oldCli, file] = [cliOf((yield* Library.released).cli), join(root, "backup")]
+  assert.include((yield* oldCli("status")).out, `Feature level ${FeatureLevel.newest}.`)
+  assert.include((yield* oldCli("backup", file)).text, "this version cannot decode its response")
+  assert.isFalse(existsSync(file))
+  assert.deepStrictEqual(failures(), [])
+  yield* assertRefused(0)
+})
+
+/** Deploys a service with dates, and replaces the clients with ones that call it. */
+const addOffers = Effect.fnUntraced(function*({ clients, deploy, failures, launch, writes }: Cluster) {
+  yield* deploy(current, [0, 1, 2], { hasOffers: true })
+  assert.deepStrictEqual(failures(), [])
+  for (const [at, program] of [old, current].entries()) {
+    const { settings, stop } = clients[at]!
+    yield* stop("SIGTERM")
+    clients[at] = yield* launch(program, settings.id, { hasOffers: true })
+  }
+  yield* Effect.replicateEffect(writes, 2)
+})
+
 it.live(
-  `a cluster is upgraded from ${versions[latest]}, rolled back and upgraded again under load, and loses no write`,
+  `a cluster is upgraded from ${versions[latest]}, rolled back, upgraded, finalized and given dates under load`,
   () =>
     Effect.gen(function*() {
       const cluster = yield* ShopCluster.make({ current, old }, { usesPeers: true })
@@ -38,6 +68,11 @@ it.live(
           ids.map((id) => [id, program === old])
         )
       }
+      // Not every release adds a feature level.
+      if ((yield* statusOf(cluster)).featureLevel.current < FeatureLevel.newest) yield* finalize(cluster)
+      yield* addOffers(cluster)
+      yield* verify
+      assert.deepStrictEqual((yield* statusOf(cluster)).alarms, [])
       const compared = yield* cli("compare")
       assert.strictEqual(compared.code, 0, compared.text)
       assert.deepStrictEqual(failures(), [])
