@@ -22,7 +22,7 @@ export class Offers extends Replicated.Service<Offers>()("shop/Offers", {
     },
     {
       time: "date",
-      due: (offers) => Record.isEmptyReadonlyRecord(offers) ? undefined : Math.min(...Object.values(offers)),
+      due: (offers) => Math.min(...Object.values(offers)),
       onDue: (offers, now) => Record.filter(offers, (until) => until > now)
     }
   )
