@@ -108,6 +108,15 @@ export class ClusterDate {
     if (this.role?._tag === "Leader" && this.role.confirmed !== undefined) this.role.voteAgain()
   }
 
+  /** Starts an iteration if the wall clock has jumped. A sole node that serves only stale reads would run none. */
+  checkClock(): void {
+    if (this.hasJumped(this.wallClock - nowOf(this.options.clock))) this.options.wake()
+  }
+
+  private hasJumped(wallLead: number): boolean {
+    return Math.abs(wallLead - this.wallLead) > tolerance
+  }
+
   private get wallClock(): number {
     return Math.min(Math.max(this.options.clock.currentTimeMillisUnsafe(), 0), maxDate)
   }
@@ -123,7 +132,7 @@ export class ClusterDate {
   /** Discards what this node has measured if the leader has changed, or if the wall clock has jumped. */
   private roleIn(state: State, now: number, wallLead: number): ClusterDate["role"] {
     const { leader, term } = state
-    const hasJumped = Math.abs(wallLead - this.wallLead) > tolerance
+    const hasJumped = this.hasJumped(wallLead)
     this.wallLead = wallLead
     if (leader !== this.leadership.leader || term !== this.leadership.term) {
       this.leadership = { leader, term }

@@ -20,7 +20,7 @@ import type { ClusterDate } from "./clusterDate.ts"
 export interface Options extends Pick<Calendar.Calendar, "serviceOf"> {
   readonly clock: Clock.Clock
   readonly current: { readonly state: State }
-  readonly dates: Pick<ClusterDate, "confirmed" | "lead">
+  readonly dates: Pick<ClusterDate, "checkClock" | "confirmed" | "lead">
   readonly notes: Pick<Notes, "isReadBy">
   readonly sessionTable: Pick<SessionTable, "date" | "now">
   /** The cluster time of the next time-driven state change. */
@@ -57,7 +57,11 @@ export class QueryDate implements Calendar.DateSource {
   readonly admitRead = (query: unknown, isStale: boolean, waited: number): ReadVerdict => {
     const { clock, dates: { confirmed }, due, serviceOf, sessionTable: { date: logged, now } } = this.options
     const id = serviceOf(query)
-    if (id === undefined || (isStale && logged !== undefined)) return "Serve"
+    if (id === undefined) return "Serve"
+    if (isStale && logged !== undefined) {
+      this.options.dates.checkClock()
+      return "Serve"
+    }
     if (logged === undefined || confirmed?.index !== logged.index) return this.obstacleFor(id) ?? "Hold"
     // After a pause of the process, a read arrives together with the tick for a deadline that has long passed. A change
     // that was due at the last entry has had its turn, because `onDue` may leave rows for later.

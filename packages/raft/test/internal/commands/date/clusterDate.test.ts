@@ -229,3 +229,14 @@ scenario(
     assert.deepStrictEqual(all.map(({ host }) => host.dateMessages), [0, 0, 0])
   }
 )
+
+scenario("a learner gets the date, and its clock does not count", {}, function*(...all) {
+  const [n1, n2] = all
+  yield* Effect.all([
+    n1.list(day),
+    n1.run(Raft.Raft.use((raft) => raft.changeMembership({ _tag: "Demote", id: n1.id })))
+  ])
+  yield* Effect.andThen(Effect.sleep(2000), expectAll(all, 1))
+  n1.host.skew = n2.host.skew = year
+  yield* Effect.andThen(Effect.sleep(11_000), expectAll(all, 1))
+})

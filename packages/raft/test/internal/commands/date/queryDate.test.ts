@@ -1,7 +1,17 @@
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, Layer, Option, Stream } from "effect"
 import { Locks, MemoryNetwork, Raft, Replicated } from "effect-raft"
-import { Auctions, day, hour, type Node, scenario, today } from "../../../fixtures/DatedCluster.ts"
+import {
+  Auctions,
+  day,
+  expiry,
+  handlers,
+  hour,
+  initial,
+  type Node,
+  scenario,
+  today
+} from "../../../fixtures/DatedCluster.ts"
 
 const [get, stamp] = [Auctions.use((each) => each.Get()), Auctions.use((each) => each.Stamp())]
 const stale = Auctions.use((each) => each.Get({}, { consistency: "stale" }))
@@ -45,6 +55,34 @@ scenario("stale reads keep the date in a partition, and stop before a deadline",
   assert.closeTo((yield* n2.run(stale)).now, yield* today, 70)
   const { now, open } = yield* Effect.delay(n2.run(stale), 5000)
   assert.deepStrictEqual(open.map(Math.ceil), [now + 1])
+})
+
+scenario("a sole node that serves only stale reads finds the date after a sleep", { nodes: 1 }, function*(n1) {
+  yield* Effect.sleep(hour)
+  n1.host.skew = day
+  yield* Effect.all([n1.run(stale), Effect.sleep(100)])
+  assert.closeTo((yield* n1.run(stale)).now, (yield* today) + day, 70)
+})
+
+scenario("a watch that is open during an outage sees the deadlines in it", {}, function*(n1, n2, n3) {
+  yield* n1.list(3000)
+  const emptied = Stream.filter(Replicated.watch(Auctions, "Get"), ({ open }) => open.length === 0)
+  const watch = yield* Effect.forkChild(n3.run(Stream.runHead(emptied)))
+  yield* Effect.all([Effect.sleep(500), n1.kill, n2.kill, Effect.sleep(10_000), n1.start()])
+  assert.closeTo(Option.getOrThrow(yield* Fiber.join(watch)).now, yield* today, 70)
+})
+
+const oneAtATime = Auctions.toLayer(initial, handlers, {
+  time: "date",
+  due: expiry.due,
+  onDue: (state) => ({ ...state, open: state.open.slice(1) })
+})
+
+scenario("a read does not wait for the rows that onDue has left", { nodes: 1, release: oneAtATime }, function*(n1) {
+  yield* Effect.replicateEffect(n1.list(hour), 3)
+  n1.host.skew = day
+  assert.lengthOf((yield* n1.get).open, 2)
+  assert.isEmpty((yield* Effect.delay(n1.get, 2500)).open)
 })
 
 scenario("a remote client gets the date in commands, queries and watches", {}, function*(n1) {
