@@ -51,6 +51,14 @@ export const timeEdits: ReadonlyArray<Row> = [
     test: "packages/raft/test/internal/service/upgrade/dateConversion.search.test.ts"
   },
   {
+    name: "refused-version-finalizes",
+    file: "raft/Finalization.ts",
+    find: "state.applied < state.role.since",
+    replace: "false",
+    removes: "keeps the feature level until the leader has applied its log",
+    test: "packages/raft/test/internal/service/upgrade/dateConversion.search.test.ts"
+  },
+  {
     name: "stored-times-are-not-converted",
     file: "raft/dateConversion.ts",
     find: "time + offset",

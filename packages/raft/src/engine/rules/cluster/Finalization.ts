@@ -57,6 +57,8 @@ export const obstaclesTo = (state: State<Leader>, level: number): Obstacles => {
 export const isDue = (state: State): boolean => {
   const { targetLevel = 0 } = identityOf(state)
   if (targetLevel === 0 || targetLevel <= currentLevel(state) || !isLeader(state)) return false
+  // A version that turns out to refuse the existing log must not have ended the rollback.
+  if (state.applied < state.role.since) return false
   const { outdated, silent } = obstaclesTo(state, targetLevel)
   return outdated.length + silent.length === 0
 }

@@ -71,6 +71,19 @@ describe.each([1, 3])("on %i nodes", (nodes) => {
     })
   }
 
+  scenario("a refused switch does not finalize", { nodes, release: stamping, featureLevel: 2 }, function*(...three) {
+    const [[n1], all] = [three, three.slice(0, nodes)]
+    const converting = Auctions.toLayer(initial, handlers, { time: "date", toDates })
+    yield* n1.stamp
+    const stampedAt = yield* today
+    for (const { host } of all) host.featureLevel = 3
+    // A supervisor restarts the refused version, and then the operator follows the message.
+    for (const release of [converting, converting, stamping, converting]) {
+      for (const node of all) yield* Effect.andThen(node.deploy(release), Effect.sleep(2000))
+    }
+    assert.closeTo((yield* n1.get).stamps[0]!, stampedAt, 60_000)
+  })
+
   scenario("converts the data of level 2 once", { ...options, release: timed, featureLevel: 2 }, function*(...three) {
     const [[n1], all] = [three, three.slice(0, nodes)]
     yield* listOn(n1)
