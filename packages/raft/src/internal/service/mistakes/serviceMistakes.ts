@@ -3,6 +3,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { ChecksHandlerSources } from "../../../shared/HandlerObserver.ts"
 import { isChecked } from "../../machine/replayTrace.ts"
+import { maxClusterTime } from "../../primitives/calendar.ts"
 import { isDated } from "../datedServices.ts"
 import type { HostedService } from "../hostedService.ts"
 import type { HostedServices } from "../multiService.ts"
@@ -15,13 +16,12 @@ const unpaired = ({ described: { id }, due, onDue }: HostedService): ReadonlyArr
 }
 
 /** The Unix milliseconds from 2001 to 2286. A greater number, such as `Number.MAX_SAFE_INTEGER`, stands for never. */
-const isDate = (millis: number): boolean => millis >= 1e12 && millis < 1e13
+const isDate = (millis: number): boolean => millis >= maxClusterTime && millis < 1e13
 
 const dateWarning = (id: string, at: number): string =>
   `the due function of ${id} returned ${at}, which looks like the date ${new Date(at).toISOString()}. ` +
   "The service uses cluster time, which starts at 0, so `onDue` will not run for decades. " +
-  "Pass `time: \"date\"` to `toLayer`. If the service is deployed, also pass `toDates`, " +
-  "which must convert the stored cluster times and keep the stored dates"
+  "Pass `time: \"date\"` to `toLayer`. If the service is deployed, also pass `toDates`"
 
 /** Makes a service in cluster time warn once if its `due` returns a date. */
 const withDateWarning = Effect.fnUntraced(function*(service: HostedService) {

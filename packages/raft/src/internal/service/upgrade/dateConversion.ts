@@ -4,7 +4,7 @@
  * `ID+date`.
  */
 import * as Text from "../../../shared/Text.ts"
-import type { Calendar } from "../../primitives/calendar.ts"
+import { type Calendar, maxClusterTime } from "../../primitives/calendar.ts"
 import { lineOf } from "../../primitives/defects.ts"
 import { kindIn } from "../../primitives/timeCapabilities.ts"
 import { ruleFor } from "../determinism/stateRule.ts"
@@ -64,7 +64,8 @@ export class DateConversion {
     if (toDates === undefined || !hasData(service, before)) return state
     const offset = this.#calendar.source.logged?.offset ?? 0
     try {
-      const after = toDates(before, (time) => time + offset)
+      // A service that was deployed without `time: "date"` by mistake has stored its callers' dates.
+      const after = toDates(before, (time) => time < maxClusterTime ? time + offset : time)
       return this.#access.set(state, service, codecs.rules[ruleFor(agreed)](before, after, findingsFor(agreed)))
     } catch (defect) {
       if (isExhaustion(defect)) throw defect
