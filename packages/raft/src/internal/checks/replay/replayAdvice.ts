@@ -3,7 +3,8 @@ import type { Index } from "../../../engine/data/LogPosition.ts"
 
 type Names = ReadonlyArray<string>
 
-const declareEdit = "raise its `version` and keep the old handler, unchanged, as `previous`"
+const declareEdit = "raise its `version` and keep the old handler, unchanged, as `previous`. " +
+  "For `onDue`, use `dueVersion` and `previousDue`"
 
 export const redeploy = "Start the version that ran before this restart, wait until it is ready, stop it cleanly, " +
   "and deploy again. " +

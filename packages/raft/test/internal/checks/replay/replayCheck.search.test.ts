@@ -351,6 +351,7 @@ describe.each([["three members", {}], ["two members and a witness", witness]])("
     assert.deepStrictEqual([yield* n1.total, yield* n2.charge], ["Busy", 100])
     assert.match(yield* n1.alarm, /app\/Billing a different state.*before this restart, which loses nothing/)
     assert.include(yield* n1.alarm, "raise its `version` and keep the old handler, unchanged, as `previous`")
+    assert.include(yield* n1.alarm, "For `onDue`, use `dueVersion` and `previousDue`")
     assert.match(yield* n1.alarm, /changes acknowledged results$/)
     yield* n1.deploy(original)
     assert.deepStrictEqual([yield* n1.total, yield* n1.alarm], [200, ""])
