@@ -108,7 +108,8 @@ class Upgrader implements FormatUpgrade {
         const { isComplete } = yield* supportOf(this.#raft)
         if (!isEmpty && isComplete) yield* this.#upgrade
       }))
-      if (this.#stored < newest) yield* Polling.sleep(pollInterval)
+      // The backoff counts rounds, so it may skip none.
+      if (this.#stored < newest) yield* this.#delay > 0 ? Effect.sleep(pollInterval) : Polling.sleep(pollInterval)
       this.#delay = Math.max(0, this.#delay - pollInterval)
     }
   })
