@@ -43,7 +43,8 @@ export const reads: ReadonlyArray<Row> = [
     file: "raft/readQueue.ts",
     find: "(this.isReady(each) ? ready : waiting).push(each)",
     replace: "ready.push(each)",
-    removes: "serves a read only once its index is applied"
+    removes: "serves a read only once its index is applied",
+    test: "packages/raft/test/internal/driver/applier.test.ts"
   },
   {
     name: "lease-during-a-transfer",

@@ -134,6 +134,8 @@ const lead = (state: State<Leader>, inputs: ReadonlyArray<Input>): Next | undefi
       : recordCompletion(draft, input)
     if (!isDone) return undefined
   }
+  // Applying the first entry of the term can make finalization due.
+  if (state.applied < role.since && !Reconfiguration.isIdle(draft)) return undefined
   draft.commit = Commit.committedByMajority(draft)
   if (Outcome.isAwaitedElsewhere(draft)) draft.role.newsDeadline = draft.now
   draft.waiters = Outcome.resolveCommitted(draft, outputs)

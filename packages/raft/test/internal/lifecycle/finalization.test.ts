@@ -235,3 +235,13 @@ it.effect("rejects a level that this version lacks", () =>
   Effect.map(Effect.flip(RaftConfig.make({ featureLevel: 4 })), ({ message }) => {
     assert.strictEqual(message, "featureLevel is 4, but must be at most 3")
   }))
+
+it.effect("an idle sole node finalizes when it restarts with a higher `featureLevel`", () =>
+  Effect.gen(function*() {
+    let config = { featureLevel: 2 }
+    const nodes = yield* start([], { ids: ["n1"], configOf: () => config })
+    assert.deepStrictEqual(yield* nodes.levels, [2])
+    config = { featureLevel: 3 }
+    yield* nodes.restart("n1")
+    assert.deepStrictEqual(yield* nodes.levels, [3])
+  }))

@@ -19,8 +19,8 @@ const watched = Effect.map(Stream.runHead(Replicated.watch(Auctions, "Get")), Op
 const readLock = Locks.Locks.use((locks) => locks.Token({ name: "a", ticket: "b" }))
 
 const clientOf = Effect.fnUntraced(function*({ cluster, status }: Node) {
-  const { cluster: name, members } = yield* status
-  return Replicated.client([Auctions, Locks.Locks], { cluster: name, members }).pipe(
+  const { members } = yield* status
+  return Replicated.client([Auctions, Locks.Locks], { members }).pipe(
     Layer.provide(MemoryNetwork.layerTransport),
     Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, cluster.network))
   )
