@@ -5,8 +5,6 @@ import * as Option from "effect/Option"
 export interface StartDate {
   /**
    * What all clocks show at the start, such as `"2027-01-01"`, a `Date` or Unix milliseconds. Default: 1970-01-01.
-   *
-   * @since 0.9.0
    */
   readonly startDate?: DateTime.DateTime.Input | undefined
 }
