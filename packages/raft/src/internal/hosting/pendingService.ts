@@ -48,7 +48,7 @@ export const failOnWitness = <A, E>(
  * `reason` is `summary`, followed by the members that cause the delay.
  */
 export const failAfter = Effect.fnUntraced(
-  function*(raft: Raft["Service"], millis: number, summary: string, diagnose?: Diagnose) {
+  function*(raft: Raft["Service"], millis: number, summary: () => string, diagnose?: Diagnose) {
     yield* failIfWitness(yield* raft.status)
     yield* failIfBlocked(raft)
     yield* Effect.sleep(millis)
@@ -60,7 +60,7 @@ export const failAfter = Effect.fnUntraced(
       const peer = peers.find((each) => each.id === member.id)
       return peer === undefined ? { reason: `${member.id} is not connected` } : diagnose?.(peer) ?? []
     })
-    const reason = causes.length === 0 ? summary : `${summary}: ${causes.map((cause) => cause.reason).join("; ")}`
+    const reason = causes.length === 0 ? summary() : `${summary()}: ${causes.map((cause) => cause.reason).join("; ")}`
     const Pending = causes.some(({ isMissing }) => isMissing) ? MissingService : Busy
     return yield* Effect.fail<Busy>(new Pending({ kind: "ServicePending", retryAfter, reason }))
   }

@@ -18,9 +18,9 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const calendar = typedMachine.find(machine)?.calendar
   const warn = (message: string) => run(Effect.logWarning(message))
   const dates = new ClusterDate({ ...options, clock, hostsDates: calendar !== undefined, warn })
-  if (calendar === undefined) return { dates, admitRead: undefined, maxSleep: undefined }
+  if (calendar === undefined) return { dates, admitReads: undefined, maxSleep: undefined }
   const due = () => machine.due?.(options.sessionTable.agreed) ?? Number.POSITIVE_INFINITY
   const queryDate = new QueryDate({ ...options, clock, dates, due, serviceOf: calendar.serviceOf })
   calendar.source = queryDate
-  return { dates, admitRead: queryDate.admitRead, maxSleep: yield* maxSleep }
+  return { dates, admitReads: queryDate.admitReads, maxSleep: yield* maxSleep }
 })

@@ -34,7 +34,7 @@ const retryAfter = 1000
 export const gateOf = ({ feed, raft, requestTimeout, router }: Options, id: string): Gate => {
   const isOpen = () => router?.isCommon(id) !== false
   const diagnose = id === typedId ? diagnoseFirst : undefined
-  const timeout = PendingService.failAfter(raft, requestTimeout, pendingReason(id), diagnose)
+  const timeout = PendingService.failAfter(raft, requestTimeout, () => pendingReason(id), diagnose)
   return { isOpen, wait: Effect.raceFirst(feed.until(isOpen), timeout) }
 }
 

@@ -38,6 +38,9 @@ const parse = (capability: string): { readonly id: string; readonly version: num
 
 export const isKindCapability = (capability: string): boolean => /\+(?:cluster|date)$/.test(capability)
 
+/** Whether any service runs with dates. */
+export const hasDates = (agreed: Capabilities): boolean => agreed.some((each) => each.endsWith("+date"))
+
 /** The kind comes first, because a full handshake drops the last capabilities. */
 export const advertisedBy = ({ dueVersions, id, kind }: TimeUse): Capabilities => [
   ...kind === "date" ? [kindCapability(id, kind)] : [],

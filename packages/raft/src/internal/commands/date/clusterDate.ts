@@ -10,10 +10,10 @@ import * as Log from "../../../engine/data/Log.ts"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import { isLeader, type State } from "../../../engine/data/State.ts"
 import { takesCommands } from "../../../engine/Engine.ts"
-import { committedLevel } from "../../../engine/rules/cluster/Finalization.ts"
 import { nowOf } from "../../../shared/Monotonic.ts"
 import type { Notes } from "../../../Transport.ts"
-import { dateLevel } from "../../primitives/calendar.ts"
+import { canLogDates } from "../../primitives/calendar.ts"
+import { hasDates } from "../../primitives/timeCapabilities.ts"
 import type { SessionTable } from "../sessions/sessionTable.ts"
 import { tolerance } from "./clockVote.ts"
 import { ClockWarnings } from "./clockWarnings.ts"
@@ -69,7 +69,7 @@ export class ClusterDate {
   isActive(state: State): boolean {
     if (this.role !== undefined) return true
     const isNeeded = this.options.hostsDates || (isLeader(state) && (this.askers.size > 0 || this.isEnabled))
-    return isNeeded && committedLevel(state) >= dateLevel
+    return isNeeded && canLogDates(state)
   }
 
   /** Runs at the start of each iteration. `timeLead` is defined if this node can append entries; see `LeaderDate`. */
@@ -123,9 +123,7 @@ export class ClusterDate {
 
   private get isEnabled(): boolean {
     const { agreed } = this.options.sessionTable
-    if (this.enabled?.agreed !== agreed) {
-      this.enabled = { agreed, hasDates: agreed.some((each) => each.endsWith("+date")) }
-    }
+    if (this.enabled?.agreed !== agreed) this.enabled = { agreed, hasDates: hasDates(agreed) }
     return this.enabled.hasDates
   }
 

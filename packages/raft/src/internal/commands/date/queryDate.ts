@@ -6,7 +6,6 @@
  */
 import type * as Clock from "effect/Clock"
 import type { State } from "../../../engine/data/State.ts"
-import { currentLevel } from "../../../engine/rules/cluster/Finalization.ts"
 import { NotLeader } from "../../../RaftError.ts"
 import { nowOf } from "../../../shared/Monotonic.ts"
 import type { Notes } from "../../../Transport.ts"
@@ -30,6 +29,8 @@ export interface Options extends Pick<Calendar.Calendar, "serviceOf"> {
 export class QueryDate implements Calendar.DateSource {
   private readonly options: Options
   private lastReturned = 0
+  /** The reads of a group have all arrived before the first one runs, so they can share one reading of the clock. */
+  private groupDate: number | undefined
 
   constructor(options: Options) {
     this.options = options
@@ -40,24 +41,35 @@ export class QueryDate implements Calendar.DateSource {
   }
 
   get needsFinalization(): boolean {
-    const { state } = this.options.current
-    return state.log.last > 0 && currentLevel(state) < Calendar.dateLevel
+    return Calendar.isBelowDateLevel(this.options.current.state)
+  }
+
+  forQuery(): number {
+    const { date: logged, now } = this.options.sessionTable
+    this.groupDate ??= this.estimate()
+    return this.lastReturned = Math.max(this.groupDate, Calendar.dateAt(logged, now))
   }
 
   /** The date stays below that of a pending change, and steps back only as the logged date does. */
-  forQuery(): number {
-    const { clock, dates, due, sessionTable: { date: logged, now } } = this.options
+  private estimate(): number {
+    const { clock, dates, due, sessionTable } = this.options
     const estimate = wholeMillis(nowOf(clock) + dates.lead)
     const steady = Math.max(estimate, Calendar.floorAfter(this.lastReturned, estimate))
-    const limit = Math.ceil(Calendar.dateAt(logged, due())) - 1
-    return this.lastReturned = Math.max(Math.min(steady, limit), Calendar.dateAt(logged, now))
+    return Math.min(steady, Math.ceil(Calendar.dateAt(sessionTable.date, due())) - 1)
   }
 
-  /** See `ApplyTarget.admitRead`. */
-  readonly admitRead = (query: unknown, isStale: boolean, waited: number): ReadVerdict => {
-    const { clock, dates: { confirmed }, due, serviceOf, sessionTable: { date: logged, now } } = this.options
-    const id = serviceOf(query)
-    if (id === undefined) return "Serve"
+  /** See `ApplyTarget.admitReads`. Once one query of a service with dates may run, all of them may. */
+  readonly admitReads = (isStale: boolean, waited: number): (query: unknown) => ReadVerdict => {
+    this.groupDate = undefined
+    let verdict: ReadVerdict | undefined
+    return (query) => {
+      const id = verdict === "Serve" ? undefined : this.options.serviceOf(query)
+      return id === undefined ? "Serve" : verdict = this.verdictFor(id, isStale, waited)
+    }
+  }
+
+  private verdictFor(id: string, isStale: boolean, waited: number): ReadVerdict {
+    const { clock, dates: { confirmed }, due, sessionTable: { date: logged, now } } = this.options
     if (isStale && logged !== undefined) {
       this.options.dates.checkClock()
       return "Serve"

@@ -13,6 +13,7 @@ import type { ReadFailed, ReadReady } from "../../../engine/data/Output.ts"
 import type { Handle } from "../../../engine/data/State.ts"
 import type { Options as Config } from "../../../RaftConfig.ts"
 import { Busy, NotLeader, Unknown } from "../../../RaftError.ts"
+import { withoutDate } from "../../primitives/calendar.ts"
 import type { LeaderRouting } from "./leaderRouting.ts"
 import { type Caller, PendingRequests } from "./pendingRequests.ts"
 import type { RequestError } from "./requestErrors.ts"
@@ -42,6 +43,8 @@ export interface ReadRequest extends Caller {
   index?: Index
   /** Whether this is a stale read that waits for the state machine. */
   isStale?: boolean
+  /** Whether the read has been held for the date. */
+  awaitsDate?: boolean
 }
 
 /** Reads that may be served once `index` is applied, and until `validUntil`. Results go to `reads`. */
@@ -204,10 +207,12 @@ export class Reads {
   }
 
   /** The error for a read that timed out: no leader, no confirmation, or a lagging or blocked state machine. */
-  private timeoutError({ index, isStale, isSubmitted }: ReadRequest): RequestError {
+  private timeoutError({ awaitsDate, index, isStale, isSubmitted }: ReadRequest): RequestError {
     const { applied, guard } = this.executor
     if (isStale === true) {
-      const reason = `this node's state machine is busy, and has applied the log up to entry ${applied}`
+      const reason = awaitsDate === true
+        ? withoutDate
+        : `this node's state machine is busy, and has applied the log up to entry ${applied}`
       return new Busy({ kind: "Lagging", retryAfter: this.config.heartbeatInterval, reason })
     }
     if (isSubmitted !== true) return new NotLeader({ leader: undefined })

@@ -112,3 +112,9 @@ scenario(
     assert.deepStrictEqual(all.map(({ host }) => host.dateMessages), [0, 0, 0])
   }
 )
+
+scenario("a node that has not learned the date says so", { notes: "without dates" }, function*(_, n2) {
+  for (const call of [stamp, stale]) {
+    assert.match(String(yield* Effect.flip(n2.run(call))), /^Busy.*has not learned the cluster's date/)
+  }
+})
