@@ -45,6 +45,9 @@ export interface IterationState {
   readonly isLeader: boolean
   /** The current term, once this node is the leader and has applied the term's first entry. */
   readonly term: Term | undefined
+  readonly applied: Index
+  /** The index of the last entry in the log. */
+  readonly last: Index
   /** The cluster time, if it must be attached to the first entry. */
   readonly time: number | undefined
   /** The leader's own metadata entries, such as ticks. */
@@ -92,6 +95,8 @@ export class ForwardReceiver {
   private batch: Batch | undefined
   /** Whether messages remain for the next iteration. */
   hasMore = false
+  /** Whether messages wait until this node has applied the entry that opens their session. */
+  awaitsSession = false
 
   constructor(options: Options) {
     const { maxBatchBytes, maxBatchEntries, maxBytes } = options
@@ -121,22 +126,36 @@ export class ForwardReceiver {
    * Returns the proposal for the queued commands and the leader's metadata entries. Messages stay queued until a new
    * leader has applied the first entry of its term. They are dropped if this node is not the leader.
    */
-  collect(now: number, { isLeader, metadata = none, term, time }: IterationState): Input | undefined {
+  collect(now: number, state: IterationState): Input | undefined {
+    const { isLeader, metadata = none, term, time } = state
     this.batch = undefined
     this.hasMore = false
     if (term !== this.term) this.next.clear()
     this.term = term
     if (term === undefined && isLeader) return undefined
-    const arrivals = this.take()
-    this.hasMore = this.arrivals.length > 0
+    const arrivals = this.take(state)
     return term === undefined ? undefined : this.propose(now, arrivals, metadata, time)
   }
 
   /** Dequeues as many messages as fit into one batch. */
-  private take(): ReadonlyArray<Arrival> {
+  private take(state: IterationState): ReadonlyArray<Arrival> {
+    const early = this.arrivals.filter((each) => this.isEarly(each, state))
+    this.awaitsSession = early.length > 0
+    if (this.awaitsSession) this.arrivals = this.arrivals.filter((each) => !this.isEarly(each, state))
     const taken = this.arrivals.splice(0, countFitting(this.arrivals, this.batchLimits, bytesOf, entriesIn))
+    this.hasMore = this.arrivals.length > 0
+    for (const each of early) this.arrivals.push(each)
     this.bytes = this.arrivals.reduce((sum, { message }) => sum + sizeOf(message), 0)
     return taken
+  }
+
+  /**
+   * A follower may apply the entry that opens its session before the leader does, and send its first command at once.
+   * A session's ID is the index of that entry, which distinguishes such a session from an evicted one.
+   */
+  private isEarly({ message }: Arrival, { applied, isLeader, last }: IterationState): boolean {
+    return isLeader && message._tag === "Commands" && applied < message.session && message.session <= last
+      && this.options.sessionTable.find(message.session) === undefined
   }
 
   /** Returns the entries of this iteration's batch; undefined if the handle refers to another batch. */

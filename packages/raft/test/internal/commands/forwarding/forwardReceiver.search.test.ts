@@ -121,6 +121,25 @@ describe("a leader", () => {
       }
     }))
 
+  it.effect("keeps commands that arrive before it has applied their session's entry, and serves other sessions", () =>
+    Effect.gen(function*() {
+      const { deliver, forwarding, iterate, sent, state, table, wakeups } = yield* make()
+      const session = state.log.last + 5
+      const behind = { ...state, log: { ...state.log, last: session } }
+      deliver("n2", commands(session, 1, 10))
+      deliver("n2", commands(session, 2, 10))
+      deliver("n3", commands(2, 1, 10))
+      wakeups.count = 0
+      assert.deepInclude(forwarding.collect(0, behind)[0], { count: 1 })
+      forwarding.endIteration(0, behind)
+      assert.strictEqual(wakeups.count, 0)
+
+      table.admit(session, { key: key(session) })
+      forwarding.applied(nothing, { index: session, term: state.term })
+      assert.deepStrictEqual([wakeups.count, iterate(0)], [1, 2])
+      assert.deepInclude(sent.at(-1), { _tag: "Taken", session, next: 3 })
+    }))
+
   it.effect("tracks only sessions that are in the session table, however long it leads", () =>
     Effect.gen(function*() {
       const { deliver, table, sent, iterate } = yield* make()

@@ -171,7 +171,8 @@ class World {
     this.log = this.log.slice(0, this.random.between(this.committed, this.log.length + 1))
     this.log.push([this.term, Uint8Array.of(Entries.Kind.noop)])
     this.since = this.log.length
-    this.receivers[(this.term + 1) % 2]?.collect(this.now, { isLeader: false, term: undefined, time: undefined })
+    const deposed = { isLeader: false, term: undefined, time: undefined, applied: 0, last: this.log.length }
+    this.receivers[(this.term + 1) % 2]?.collect(this.now, deposed)
   }
 
   /** The engine accepts or rejects the leader's proposal. */
@@ -189,7 +190,8 @@ class World {
     for (const each of due) each.deliver()
     this.forwarder.flush(this.now, { id: `leader ${this.term}`, term: this.term })
     const ready = this.leader.done >= this.since ? this.term : undefined
-    const input = this.receiver.collect(this.now, { isLeader: true, term: ready, time: undefined })
+    const state = { isLeader: true, term: ready, time: undefined, applied: this.leader.done, last: this.log.length }
+    const input = this.receiver.collect(this.now, state)
     if (input?._tag === "Propose") this.decide(input.batch)
     this.committed = this.random.between(this.committed, this.log.length + 1)
     for (const node of [this.sender, ...this.leaders]) {
