@@ -120,7 +120,8 @@ describe.each(["a node", "a remote client"])("on %s", (place) => {
   )
 })
 
-it("a model checks the declared errors of local, TCP and HTTP clients under faults", async () => {
+/** Checks a run against a model, and returns the kinds of client that received the declared error. */
+const clientsWithError = async (seed: number) => {
   const { operations, verdict, why } = await TestCluster.runPromise(
     {
       service: Stock,
@@ -132,11 +133,20 @@ it("a model checks the declared errors of local, TCP and HTTP clients under faul
           ? stock.Left().pipe(Effect.map(String), Effect.catchTag("SoldOut", ({ _tag }) => Effect.succeed(_tag)))
           : Effect.as(stock.Set(next), "set")
     },
-    { seed: 1, faults: 2, clients: 1, outside: 1, pages: 1, operators: 0, meanwhile: [] }
+    { seed, faults: 2, clients: 1, outside: 1, pages: 1, operators: 0, meanwhile: [] }
   )
   assert.strictEqual(verdict, "good", why)
   const failed = operations.filter(({ outcome }) => outcome._tag === "Ok" && outcome.result === "SoldOut")
-  assert.includeMembers(failed.map(({ client }) => client.split(" ")[0]), ["client", "outside", "page"])
+  return failed.map(({ client }) => client.split(" ")[0])
+}
+
+it("a model checks the declared errors of local, TCP and HTTP clients under faults", async () => {
+  const missing = new Set<string | undefined>(["client", "outside", "page"])
+  // Faults can leave a client with so few requests that none finds the stock sold out.
+  for (let seed = 1; seed <= 10 && missing.size > 0; seed++) {
+    for (const kind of await clientsWithError(seed)) missing.delete(kind)
+  }
+  assert.deepStrictEqual([...missing], [])
 })
 
 it("only a declared error appears in the types", () => {
