@@ -150,7 +150,7 @@ export class ForwardReceiver {
   }
 
   /**
-   * A follower may apply the entry that opens its session before the leader does, and send its first command at once.
+   * A follower may apply the entry that opens its session before the leader does, and then send its first command.
    * A session's ID is the index of that entry, which distinguishes such a session from an evicted one.
    */
   private isEarly({ message }: Arrival, { applied, isLeader, last }: IterationState): boolean {
