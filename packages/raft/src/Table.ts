@@ -20,13 +20,28 @@ import { dual } from "effect/Function"
 import * as Iterable from "effect/Iterable"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
-import type * as Schema from "effect/Schema"
+import * as Schema from "effect/Schema"
 import { withoutPauses } from "./internal/primitives/withoutPauses.ts"
 import * as BulkLoad from "./internal/sortedMap/bulkLoad.ts"
+import type * as IndexKeys from "./internal/sortedMap/indexKey.ts"
+import type * as IndexRange from "./internal/sortedMap/indexRange.ts"
 import type { Key } from "./internal/sortedMap/keyOrder.ts"
 import type { Constraint, KeySchema } from "./internal/sortedMap/sortedMap.ts"
 import { indexesOf, schema as schemaOf, Table } from "./internal/sortedMap/table.ts"
 import * as TableIndex from "./internal/sortedMap/tableIndex.ts"
+import type {
+  Bound,
+  Declaration,
+  DeclaredKey,
+  IndexName,
+  KeyIn,
+  Position,
+  Prefix,
+  ReturningKeys,
+  Time,
+  TimeIndex,
+  WithoutUnique
+} from "./internal/sortedMap/tableInference.ts"
 import * as Queries from "./internal/sortedMap/tableQueries.ts"
 import * as SortedMap from "./SortedMap.ts"
 
@@ -43,21 +58,20 @@ export type {
 
 /**
  * A row's key in an index: a tuple of the values by which the index is ordered. Give it the same length for every row.
+ * `D` adds dates to its elements, as in `IndexKey<Date>`.
  *
  * @category models
  * @since 0.8.0
  */
-export type IndexKey = TableIndex.IndexKey
+export type IndexKey<D extends IndexKeys.Instant = never> = IndexKeys.IndexKey<D>
 
 /**
- * A row's position in an index: its index key, followed by its primary key.
+ * A row's position in an index: its index key, followed by its primary key. Dates are epoch milliseconds.
  *
  * @category models
  * @since 0.8.0
  */
-export type Cursor<K, Parts> = Parts extends IndexKey ? readonly [...Parts, K] : never
-
-type Prefix<A> = A extends readonly [...infer Rest, unknown] ? A | Prefix<readonly [...Rest]> : A | readonly []
+export type Cursor<K, Parts> = Position<K, Parts, number>
 
 /**
  * A range of an index. Each bound has the leading elements of a `Cursor`, so `from` and `to` repeat the `prefix`.
@@ -68,6 +82,12 @@ type Prefix<A> = A extends readonly [...infer Rest, unknown] ? A | Prefix<readon
 export interface Range<C> {
   /** Only the rows whose index key starts with these elements. */
   readonly prefix?: Prefix<C> | undefined
+  /**
+   * Only the rows whose element after the `prefix` is a string that starts with this one. Case matters.
+   *
+   * @since 0.9.0
+   */
+  readonly startsWith?: string | undefined
   /** The inclusive lower bound. */
   readonly from?: Prefix<C> | undefined
   /** The exclusive upper bound. */
@@ -77,20 +97,20 @@ export interface Range<C> {
 }
 
 /**
- * The options of `page`.
+ * The options of `page` and `tryPage`.
  *
  * @category models
  * @since 0.8.0
  */
-export interface PageOptions<C> extends Range<C> {
+export interface PageOptions<C, Next = C> extends Range<C> {
   /** The maximum number of rows, a positive integer. */
   readonly limit: number
   /** The `next` of the previous page. */
-  readonly cursor?: C | null | undefined
+  readonly cursor?: Next | null | undefined
 }
 
 /**
- * The result of `page`.
+ * The result of `page` and `tryPage`.
  *
  * @category models
  * @since 0.8.0
@@ -103,12 +123,12 @@ export interface Page<K, V, C> {
 }
 
 /**
- * The options of `expire` and `expired`.
+ * The options of `expire` and `expired`. Their `now` is a number, a `Date` or a `DateTime`.
  *
  * @category models
  * @since 0.8.0
  */
-export interface ExpiryOptions extends Queries.ExpiryOptions {}
+export interface ExpiryOptions<T = number> extends Queries.ExpiryOptions<T> {}
 
 /**
  * Why a row was rejected: another row has its key in a unique index.
@@ -123,22 +143,18 @@ export interface Conflict<K, U> {
   readonly key: K
 }
 
-type WithoutUnique<U> = [U] extends [never] ? unknown : "this table has a unique index, so use trySet or tryModify"
-
-/** In a nested call, TypeScript first checks the other arguments, while `I` is still unknown. They must pass then. */
-type IndexName<I> = unknown extends I ? string : keyof I
-
-type ReturningKeys<F> = {
-  [N in keyof F]: F[N] extends (...args: never) => infer A
-    ? [A] extends [void] ? "this index function never returns a key" : unknown
-    : unknown
+/**
+ * The cursor of `tryPage` is damaged, or belongs to another listing. Start again without a cursor.
+ *
+ * @category errors
+ * @since 0.9.0
+ */
+export class InvalidCursor extends Schema.TaggedError<InvalidCursor>()("InvalidCursor", {}, { httpApiStatus: 400 }) {
+  /** States the problem and the next step. */
+  override get message(): string {
+    return "the cursor is damaged, or belongs to another listing. Start again without a cursor"
+  }
 }
-
-type KeyIn<I, N> = N extends keyof I ? I[N] : IndexKey
-
-/** The names of the indexes whose key starts with a number. */
-type TimeIndex<I> = unknown extends I ? string
-  : { [N in keyof I]: I[N] extends readonly [number, ...Array<unknown>] ? N : never }[keyof I] & string
 
 /**
  * Checks whether a value is a `Table`.
@@ -154,6 +170,9 @@ const isDataFirst = (args: IArguments): boolean => typeof args[0] === "object"
  * Builds the schema of a table. Each index function returns a row's key in that index, or undefined to omit the row.
  * Rows with equal index keys are ordered by primary key. `unique` names the indexes in which no two rows share a key.
  *
+ * A key's elements are numbers, strings, booleans, bigints, `Date`s and `DateTime`s. An index that is declared as
+ * `{ keys: (row) => [...] }` has several keys for a row, and a range has the row once for each distinct key in it.
+ *
  * Its JSON is that of a `SortedMap` or a `HashMap`, so a table replaces either in a state without a migration.
  *
  * @category schemas
@@ -162,7 +181,7 @@ const isDataFirst = (args: IArguments): boolean => typeof args[0] === "object"
 export const schema = <
   K extends KeySchema,
   V extends Constraint,
-  F extends Record<string, (row: V["Type"], key: K["Type"]) => IndexKey | undefined>,
+  F extends Record<string, Declaration<K["Type"], V["Type"]>>,
   U extends keyof F = never
 >(
   key: K,
@@ -171,14 +190,14 @@ export const schema = <
 ) => {
   const unknown = unique.find((name) => !Object.hasOwn(indexes, name))
   if (unknown !== undefined) throw new TypeError(`\`unique\` lists ${String(unknown)}, which is not an index`)
-  return schemaOf<K, V, { [N in keyof F]: NonNullable<ReturnType<F[N]>> }, U>(
+  return schemaOf<K, V, { [N in keyof F]: DeclaredKey<F[N]> }, U>(
     key,
     row,
-    Object.entries<TableIndex.Index["keyOf"]>(indexes).map(([name, keyOf]) => ({
-      name,
-      keyOf,
-      isUnique: unique.some((each) => each === name)
-    }))
+    Object.entries<Declaration<Key, unknown>>(indexes).map(([name, declared]) => {
+      const keyOf = typeof declared === "function" ? declared : declared?.keys
+      if (typeof keyOf !== "function") throw new TypeError(`the index ${name} must be a function or \`{ keys }\``)
+      return { name, keyOf, isMultiKey: keyOf !== declared, isUnique: unique.some((each) => each === name) }
+    })
   )
 }
 
@@ -206,7 +225,7 @@ export const fromIterable = <K extends Key, V, I, U>(
   if (indexes === undefined) throw new TypeError("a table needs the schema that `Table.schema` has returned")
   const rows = [...entries]
   // A row for which an index function throws must fail this call, and not a later restore.
-  for (const [key, row] of rows) for (const index of indexes) TableIndex.positionOf(index, key, row)
+  for (const [key, row] of rows) for (const index of indexes) TableIndex.positionsOf(index, key, row)
   return new Table(withoutPauses(BulkLoad.load<K, V>(rows)), indexes)
 }
 
@@ -249,12 +268,12 @@ export const has: {
 export const range: {
   <K extends Key, V, I, U, N extends IndexName<I>>(
     index: N,
-    range?: NoInfer<Range<Cursor<K, KeyIn<I, N>>>>
+    range?: NoInfer<Range<Bound<K, I, N>>>
   ): (self: Table<K, V, I, U>) => IterableIterator<[K, V]>
   <K extends Key, V, I, U, N extends IndexName<I>>(
     self: Table<K, V, I, U>,
     index: N,
-    range?: NoInfer<Range<Cursor<K, KeyIn<I, N>>>>
+    range?: NoInfer<Range<Bound<K, I, N>>>
   ): IterableIterator<[K, V]>
 } = dual(isDataFirst, Queries.range)
 
@@ -267,16 +286,16 @@ export const range: {
 export const first: {
   <K extends Key, V, I, U, N extends IndexName<I>>(
     index: N,
-    range?: NoInfer<Range<Cursor<K, KeyIn<I, N>>>>
+    range?: NoInfer<Range<Bound<K, I, N>>>
   ): (self: Table<K, V, I, U>) => Option.Option<[K, V]>
   <K extends Key, V, I, U, N extends IndexName<I>>(
     self: Table<K, V, I, U>,
     index: N,
-    range?: NoInfer<Range<Cursor<K, KeyIn<I, N>>>>
+    range?: NoInfer<Range<Bound<K, I, N>>>
   ): Option.Option<[K, V]>
 } = dual(
   isDataFirst,
-  (self: Queries.AnyTable, index: string, range?: SortedMap.Range) => Iterable.head(Queries.range(self, index, range))
+  (self: Queries.AnyTable, index: string, range?: IndexRange.Range) => Iterable.head(Queries.range(self, index, range))
 )
 
 /**
@@ -289,14 +308,57 @@ export const first: {
 export const page: {
   <K extends Key, V, I, U, N extends IndexName<I>>(
     index: N,
-    options: NoInfer<PageOptions<Cursor<K, KeyIn<I, N>>>>
+    options: NoInfer<PageOptions<Bound<K, I, N>>>
   ): (self: Table<K, V, I, U>) => Page<K, V, Cursor<K, KeyIn<I, N>>>
   <K extends Key, V, I, U, N extends IndexName<I>>(
     self: Table<K, V, I, U>,
     index: N,
-    options: NoInfer<PageOptions<Cursor<K, KeyIn<I, N>>>>
+    options: NoInfer<PageOptions<Bound<K, I, N>>>
   ): Page<K, V, Cursor<K, KeyIn<I, N>>>
 } = dual(3, Queries.page)
+
+/**
+ * Returns a page as `page` does, with cursors that are strings for a URL. An empty cursor requests the first page.
+ *
+ * It fails if the cursor is damaged, or was returned for another index name, `prefix`, `startsWith` or direction. A
+ * cursor never widens the range, but its holder can read the keys of the page's last row. It has at most 4,096
+ * characters, so the call throws if those keys exceed about 3,000 bytes.
+ *
+ * @category getters
+ * @since 0.9.0
+ */
+export const tryPage: {
+  <K extends Key, V, I, U, N extends IndexName<I>>(
+    index: N,
+    options: NoInfer<PageOptions<Bound<K, I, N>, string>>
+  ): (self: Table<K, V, I, U>) => Result.Result<Page<K, V, string>, InvalidCursor>
+  <K extends Key, V, I, U, N extends IndexName<I>>(
+    self: Table<K, V, I, U>,
+    index: N,
+    options: NoInfer<PageOptions<Bound<K, I, N>, string>>
+  ): Result.Result<Page<K, V, string>, InvalidCursor>
+} = dual(3, (self: Queries.AnyTable, index: string, options: Queries.PageOptions<string>) => {
+  const found = Queries.stringPage(self, index, options)
+  return found === undefined ? Result.fail(new InvalidCursor()) : Result.succeed(found)
+})
+
+/**
+ * Returns the number of entries that `range` would yield, in logarithmic time.
+ *
+ * @category getters
+ * @since 0.9.0
+ */
+export const count: {
+  <K extends Key, V, I, U, N extends IndexName<I>>(
+    index: N,
+    range?: NoInfer<Range<Bound<K, I, N>>>
+  ): (self: Table<K, V, I, U>) => number
+  <K extends Key, V, I, U, N extends IndexName<I>>(
+    self: Table<K, V, I, U>,
+    index: N,
+    range?: NoInfer<Range<Bound<K, I, N>>>
+  ): number
+} = dual(isDataFirst, Queries.count)
 
 /**
  * Inserts or replaces a row, unless it takes a key that another row has in a unique index.
@@ -395,7 +457,7 @@ export const remove: {
 
 /**
  * Returns the earliest time in an index whose key starts with a time, or `Infinity` if it is empty. Use it as a
- * service's `due`.
+ * service's `due`. A date is returned as epoch milliseconds.
  *
  * @category expiry
  * @since 0.8.0
@@ -407,7 +469,7 @@ export const due: {
 
 /**
  * Removes the expired rows. Use it as a service's `onDue`, and no handler sees an expired row. However many rows expire
- * together, it takes at most one scan of the table.
+ * together, it takes at most one scan of the table. A row with several keys expires with the earliest.
  *
  * @category expiry
  * @since 0.8.0
@@ -415,16 +477,16 @@ export const due: {
 export const expire: {
   <K extends Key, V, I, U>(
     index: NoInfer<TimeIndex<I>>,
-    options: ExpiryOptions
+    options: ExpiryOptions<Time>
   ): (self: Table<K, V, I, U>) => Table<K, V, I, U>
   <K extends Key, V, I, U>(
     self: Table<K, V, I, U>,
     index: NoInfer<TimeIndex<I>>,
-    options: ExpiryOptions
+    options: ExpiryOptions<Time>
   ): Table<K, V, I, U>
 } = dual(
   3,
-  (self: Queries.AnyTable, index: string, options: ExpiryOptions) =>
+  (self: Queries.AnyTable, index: string, options: ExpiryOptions<Time>) =>
     self.withoutAll(Queries.expiredKeys(self, index, options))
 )
 
@@ -437,11 +499,15 @@ export const expire: {
 export const expired: {
   <K extends Key, V, I, U>(
     index: NoInfer<TimeIndex<I>>,
-    options: ExpiryOptions
+    options: ExpiryOptions<Time>
   ): (self: Table<K, V, I, U>) => Array<[K, V]>
-  <K extends Key, V, I, U>(self: Table<K, V, I, U>, index: NoInfer<TimeIndex<I>>, options: ExpiryOptions): Array<[K, V]>
+  <K extends Key, V, I, U>(
+    self: Table<K, V, I, U>,
+    index: NoInfer<TimeIndex<I>>,
+    options: ExpiryOptions<Time>
+  ): Array<[K, V]>
 } = dual(
   3,
-  (self: Queries.AnyTable, index: string, options: ExpiryOptions) =>
+  (self: Queries.AnyTable, index: string, options: ExpiryOptions<Time>) =>
     Queries.expiredKeys(self, index, options).map((key) => Queries.entryOf(self, key))
 )

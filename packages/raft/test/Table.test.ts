@@ -1,6 +1,7 @@
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
-import { Effect, Equal, Hash, HashMap, Option, Result, Schema, Stream } from "effect"
-import { Replicated, SortedMap, Table } from "effect-raft"
+import { Effect, Equal, Hash, HashMap, Option, Result, Schema } from "effect"
+import { SortedMap, Table } from "effect-raft"
+import { machineOf } from "./fixtures/changingMachine.ts"
 import { SeededRandom } from "./fixtures/SeededRandom.ts"
 import * as Seeds from "./fixtures/Seeds.ts"
 
@@ -19,26 +20,6 @@ type Keys = typeof Keys.Type
 
 const Tags = Table.schema(Schema.String, Schema.Int, { indexes: { byValue: (value) => [value] } })
 const tags = Table.fromIterable(Tags, [["c", 1], ["a", 9], ["b", 2], ["a", 2]])
-
-/** A typed state machine whose only command runs any change, so that it is normalized as on a node. */
-const machineOf = Effect.fnUntraced(function*<A>(state: Schema.Codec<A, unknown>, initial: A) {
-  let [change, seen, index] = [(value: A) => value, initial, 0]
-  const service = Replicated.Service()("app/Rows", { state, commands: { Run: Replicated.command({}) }, queries: {} })
-  const machine = yield* service.toLayer(initial, { Run: (value) => [change(seen = value), undefined] }).machine
-  yield* machine.agree!(machine.abilities!)
-  const run = (f: typeof change) =>
-    Effect.suspend(() => {
-      change = f
-      return machine.apply([{ payload: service.encodeCommand("Run", {}), position: { term: 1, index: ++index } }])
-    })
-  return {
-    run,
-    current: Effect.map(run((value) => value), () => seen),
-    snapshot: Effect.flatMap(machine.snapshot, Stream.runCollect),
-    restore: (chunks: ReadonlyArray<Uint8Array>) => machine.restore(Stream.fromIterable(chunks)),
-    hash: () => [machine.keep!()!.form, ...machine.keep!()!.bytes()]
-  }
-})
 
 type Model = ReadonlyArray<[number, Row]>
 
@@ -160,7 +141,7 @@ describe("an index function that throws", () => {
 it("rejects an index key that cannot be ordered, and an impure index", () => {
   let calls = 0
   const Odd = Table.schema(Schema.Int, Schema.Any, { indexes: { byRow: (row) => [row ?? calls++] } })
-  assert.throws(() => Table.set(Table.empty(Odd), 1, new Date(0)), /index byRow must return an array of numbers/)
+  assert.throws(() => Table.set(Table.empty(Odd), 1, new Map()), /index byRow must return an array of numbers/)
   assert.throws(() => Table.fromIterable(Odd, [[1, ["nested"]]]), /index byRow must return/)
   const table = Table.set(Table.empty(Odd), 1, null)
   Table.first(table, "byRow")

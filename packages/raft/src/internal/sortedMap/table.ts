@@ -11,7 +11,7 @@ import * as Btree from "./btree.ts"
 import * as BulkLoad from "./bulkLoad.ts"
 import { type Key, membershipOf } from "./keyOrder.ts"
 import { type Constraint, type KeySchema, schemaOf, SortedMap } from "./sortedMap.ts"
-import { build, type Index, move, type Position, positionOf, type Tree } from "./tableIndex.ts"
+import { build, type Index, move, type Position, positionsOf, type Tree } from "./tableIndex.ts"
 
 /** Removing one row costs about as much as copying this many. */
 const removalCost = 24
@@ -63,7 +63,7 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   /** @internal */
   with(key: K, row: V): Table<K, V, I, U> {
     // The index functions run even before the first use, so that they throw at the same call on every member.
-    return this.#update(Btree.set(this.root, key, row), key, this.indexes.map((index) => positionOf(index, key, row)))
+    return this.#update(Btree.set(this.root, key, row), key, this.indexes.map((index) => positionsOf(index, key, row)))
   }
 
   /** @internal */
@@ -71,12 +71,12 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
     return this.#update(Btree.remove(this.root, key), key, [])
   }
 
-  #update(root: Btree.Node<K, V>, key: K, positions: ReadonlyArray<Position | undefined>): Table<K, V, I, U> {
+  #update(root: Btree.Node<K, V>, key: K, positions: ReadonlyArray<ReadonlyArray<Position>>): Table<K, V, I, U> {
     if (root === this.root) return this
     const old = root.size > this.size || this.#indexed === undefined ? undefined : Btree.find(this.root, key)
     const indexed = this.#indexed?.map(({ index, tree }, at) => ({
       index,
-      tree: move(index, tree, key, old && positionOf(index, old[0], old[1]), positions[at])
+      tree: move(index, tree, key, old ? positionsOf(index, old[0], old[1]) : [], positions[at] ?? [])
     }))
     return new Table(root, this.indexes, indexed)
   }
@@ -93,7 +93,8 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
     if (keys.length === this.size) return new Table(new Btree.Leaf<K, V>([], []), this.indexes)
     const isRemoved = membershipOf(keys)
     // The lookups take most of the time. The index that has supplied the keys starts with them, and needs none.
-    const restOf = (tree: Tree<K>) => {
+    const restOf = ({ isMultiKey }: Index, tree: Tree<K>) => {
+      if (isMultiKey) return BulkLoad.filter(tree, (_, key) => !isRemoved(key))
       let removed = 0
       return BulkLoad.filter(tree, (_, key) => {
         const isKept = removed === keys.length || (key !== keys[removed] && !isRemoved(key))
@@ -104,7 +105,7 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
     return new Table(
       BulkLoad.filter(this.root, (key) => !isRemoved(key)),
       this.indexes,
-      this.#indexed?.map(({ index, tree }) => ({ index, tree: restOf(tree) }))
+      this.#indexed?.map(({ index, tree }) => ({ index, tree: restOf(index, tree) }))
     )
   }
 }
