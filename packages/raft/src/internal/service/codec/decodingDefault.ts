@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as SchemaAST from "effect/SchemaAST"
 import { tryOr } from "../resourceErrors.ts"
+import { classFieldsOf } from "./schema/schemaAst.ts"
 
 /** Effect does not mark a default. Unlike other decoders, it returns even a value that throws on every access. */
 const isDefault = ({ transformation }: SchemaAST.Link): boolean => {
@@ -39,4 +40,12 @@ export const withoutDefault = (ast: SchemaAST.AST): SchemaAST.AST | undefined =>
   // A default of the decoded type comes first, and is followed by the original schema.
   if (links.length !== 2 || !isPassthrough(last) || !isDefault(first)) return undefined
   return changed(withoutUndefined(last.to), { context: ast.context, checks: ast.checks })
+}
+
+/** Returns the class in `Schema.optionalKey(Class)`, whose link leads to a copy of the class's struct. */
+export const withoutOptionalKey = (ast: SchemaAST.AST): SchemaAST.AST | undefined => {
+  const [struct, link] = [classFieldsOf(ast), ast.encoding?.length === 1 ? ast.encoding[0] : undefined]
+  if (struct === undefined || link?.to._tag !== "Objects" || link.to === struct) return undefined
+  if (link.to.encoding !== undefined || link.to.propertySignatures !== struct.propertySignatures) return undefined
+  return changed(ast, { encoding: [new SchemaAST.Link(struct, link.transformation)] })
 }

@@ -22,6 +22,7 @@ import { wrappedIn } from "../codec/schema/wrappedValues.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import { fields, inSteps, ordered, unordered, type Visit } from "./digest.ts"
+import * as LazyJson from "./lazyJson.ts"
 
 /** The version of the hash function. It is part of `KeptState.form`. */
 export const version = "content2"
@@ -53,7 +54,9 @@ const any: Visit = (value, digest) => {
     return fields(value, Object.keys(value), anyAt, digest)
   }
   if (isUnordered(value)) return unordered(value, any, digest)
-  if (isCollection(value) || value instanceof Uint8Array) return ordered(value, anyAt, digest)
+  if (isCollection(value) || value instanceof Uint8Array || value instanceof LazyJson.LazyArray) {
+    return ordered(value, anyAt, digest)
+  }
   const type = value.constructor
   if (typeof type === "function" && Schema.isSchema(type) && "fields" in type) {
     return fields(value, declaredIn(value, Object.keys(Object(type.fields))), anyAt, digest)
@@ -146,7 +149,7 @@ const ofOpaque = (ast: SchemaAST.AST): Visit => {
   const [input, schema] = [inputOf(ast), Schema.make<Schema.Codec<unknown, unknown>>(ast)]
   if (input === "live") return any
   const encode = input === "json"
-    ? UncheckedCodec.lossless(schema).encode
+    ? LazyJson.encoder(ast)
     : UncheckedCodec.retainingKeys(schema, CompiledParsers.encoder(schema))
   const stripsCaches = isCacheSensitive(ast)
   return (value, digest) => {
