@@ -217,3 +217,12 @@ const secondPage = <K extends SortedMap.Key, V, I, N extends keyof I & (unknown 
 it("a function for any table can pass a cursor on", () => {
   assert.deepStrictEqual(idsOf(secondPage(posts, "byTitle").entries), [1])
 })
+
+const readGeneric = <K extends SortedMap.Key, P extends Table.IndexKey>(
+  table: Table.Table<K, Post, { byTitle: P }, unknown>,
+  options: Table.PageOptions<Table.Cursor<K, P>>
+): Table.Page<K, Post, Table.Cursor<K, P>> => Table.page(table, "byTitle", options)
+
+it("a function for any index key can pass its options on", () => {
+  assert.deepStrictEqual(readGeneric(posts, { from: ["b"], limit: 1 }).next, ["b", 1])
+})
