@@ -1,5 +1,6 @@
 /** Reads the CPU time of processes from Linux's `/proc`. */
 import { readFileSync } from "node:fs"
+import { setTimeout as sleep } from "node:timers/promises"
 
 /** Linux reports CPU time in hundredths of a second. */
 const tick = 10
@@ -22,3 +23,13 @@ const millisOf = (pid: number): number => {
 }
 
 export const millis = (pids: ReadonlyArray<number>): number => pids.reduce((sum, pid) => sum + millisOf(pid), 0)
+
+/** Waits until the processes use at most a fifth of a core. Fails after `timeout` milliseconds. */
+export const untilIdle = async (pids: ReadonlyArray<number>, timeout: number): Promise<void> => {
+  for (const end = performance.now() + timeout; performance.now() < end;) {
+    const before = millis(pids)
+    await sleep(10 * tick)
+    if (millis(pids) - before <= 2 * tick) return
+  }
+  throw new Error(`the processes are still busy after ${timeout} ms`)
+}

@@ -19,6 +19,7 @@ import { restart } from "./tables/restart.ts"
 import { snapshot } from "./tables/snapshot.ts"
 import { sql, sqlReads } from "./tables/sql.ts"
 import { stores } from "./tables/stores.ts"
+import { table, tableRestart } from "./tables/table.ts"
 import { typedSize } from "./tables/typedSize.ts"
 import { zones } from "./tables/zones.ts"
 
@@ -42,7 +43,7 @@ const forUsers = [
 ]
 
 /** The tables that locate a cost inside the library. */
-const forContributors = [engine, forwarding, dates, remoteCpu, http, bundleSize, growth, restart]
+const forContributors = [engine, forwarding, dates, remoteCpu, http, bundleSize, growth, restart, table, tableRestart]
 
 export const tables: ReadonlyArray<Table> = [...forUsers, ...forContributors]
 

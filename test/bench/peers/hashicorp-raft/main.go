@@ -1,16 +1,19 @@
 // One node of hashicorp/raft with its own TCP transport and raft-boltdb, and in-process clients.
 //
 //	program <id> <directory> <port,port,port> <command bytes>
+//	program <id> <directory> <port,port,port> table <rows>
 //
 // Each client has one command in flight. The leader signals readiness, and
 // then serves burst requests: see Bursts.ts.
 package main
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -64,7 +67,7 @@ func check(err error) {
 	}
 }
 
-func start(id int, directory string, ports []string) *raft.Raft {
+func start(id int, directory string, ports []string, machine raft.FSM) *raft.Raft {
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(strconv.Itoa(id))
 	config.LogLevel = "ERROR"
@@ -72,6 +75,11 @@ func start(id int, directory string, ports []string) *raft.Raft {
 	config.MaxAppendEntries = 1024
 	config.SnapshotThreshold = 50_000
 	config.TrailingLogs = 10_000
+	if len(ports) == 1 {
+		// A restart should not include the wait for an election.
+		const timeout = 20 * time.Millisecond
+		config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = timeout, timeout, timeout
+	}
 	// Fewer writes at no cost in safety: the freelist is rebuilt when the file is opened.
 	files := bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}
 	store := must(boltdb.New(boltdb.Options{Path: filepath.Join(directory, "raft.db"), BoltOptions: &files}))
@@ -85,12 +93,14 @@ func start(id int, directory string, ports []string) *raft.Raft {
 			ID: raft.ServerID(strconv.Itoa(place + 1)), Address: raft.ServerAddress("127.0.0.1:" + port),
 		})
 	}
-	check(raft.BootstrapCluster(config, cache, store, snapshots, transport, members))
-	return must(raft.NewRaft(config, &counter{}, cache, store, snapshots, transport))
+	if !must(raft.HasExistingState(cache, store, snapshots)) {
+		check(raft.BootstrapCluster(config, cache, store, snapshots, transport, members))
+	}
+	return must(raft.NewRaft(config, machine, cache, store, snapshots, transport))
 }
 
 // measure runs one burst. The first quarter is a warm-up.
-func measure(node *raft.Raft, clients int, size int, length time.Duration) {
+func measure(call func(), clients int, length time.Duration) {
 	begin := time.Now().Add(length / 4)
 	end := begin.Add(length)
 	latencies := make([][]int64, clients)
@@ -100,7 +110,7 @@ func measure(node *raft.Raft, clients int, size int, length time.Duration) {
 		group.Go(func() {
 			for {
 				sent := time.Now()
-				check(node.Apply(make([]byte, size), 10*time.Second).Error())
+				call()
 				calls.Add(1)
 				now := time.Now()
 				if !now.Before(end) {
@@ -122,23 +132,44 @@ func measure(node *raft.Raft, clients int, size int, length time.Duration) {
 		clients, len(all), calls.Load(), length.Seconds(), all[len(all)/2], all[len(all)*99/100])
 }
 
-func main() {
-	if len(os.Args) != 5 {
-		os.Exit(2)
-	}
-	id := must(strconv.Atoi(os.Args[1]))
-	size := must(strconv.Atoi(os.Args[4]))
-	node := start(id, os.Args[2], strings.Split(os.Args[3], ","))
+// lead starts a node, and returns once it is the leader.
+func lead(machine raft.FSM) *raft.Raft {
+	node := start(must(strconv.Atoi(os.Args[1])), os.Args[2], strings.Split(os.Args[3], ","), machine)
 	if !<-node.LeaderCh() {
 		select {}
 	}
+	return node
+}
+
+// serve answers requests until stdin ends.
+func serve(works map[string]func(), counts map[string]func() int) {
 	fmt.Println(`{"isReady":true}`)
-	var work string
-	var clients, milliseconds int
-	for {
-		if _, err := fmt.Scanln(&work, &clients, &milliseconds); err != nil {
-			return
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		words := strings.Fields(lines.Text())
+		if words[0] == "count" {
+			fmt.Printf("{\"operations\":%d}\n", counts[words[1]]())
+		} else {
+			measure(works[words[0]], must(strconv.Atoi(words[1])), must(time.ParseDuration(words[2]+"ms")))
 		}
-		measure(node, clients, size, time.Duration(milliseconds)*time.Millisecond)
+	}
+}
+
+func liveHeap() int {
+	var memory runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&memory)
+	return int(memory.HeapAlloc)
+}
+
+func main() {
+	switch {
+	case len(os.Args) == 5:
+		size, node := must(strconv.Atoi(os.Args[4])), lead(&counter{})
+		write := func() { check(node.Apply(make([]byte, size), 10*time.Second).Error()) }
+		serve(map[string]func(){"write": write}, nil)
+	case len(os.Args) == 6 && os.Args[4] == "table":
+		serveTable(must(strconv.Atoi(os.Args[5])))
+	default:
+		os.Exit(2)
 	}
 }
