@@ -62,9 +62,22 @@ const isSearchParams = (value: object): boolean =>
   Reflect.get(value, Symbol.toStringTag) === "URLSearchParams" &&
   Object.hasOwn(Object.getPrototypeOf(value), Symbol.toStringTag)
 
+const copyElements = (array: ReadonlyArray<unknown>, depth: number, pass: Pass): Array<unknown> => {
+  const elements = array.slice()
+  for (let at = 0; at < elements.length; at++) {
+    if (isObject(elements[at])) elements[at] = copyAt(elements[at], depth, pass)
+  }
+  return elements
+}
+
 const copyObject = (value: object, depth: number, pass: Pass): unknown => {
+  // Each entry of a page is an array, and its constructor is much cheaper to read than its prototype.
+  if (Array.isArray(value) && value.constructor === Array) return copyElements(value, depth, pass)
   const prototype = Reflect.getPrototypeOf(value)
-  if (prototype === Object.prototype) return copyFields(value, depth, pass)
+  return prototype === Object.prototype ? copyFields(value, depth, pass) : copyInstance(value, prototype, depth, pass)
+}
+
+const copyInstance = (value: object, prototype: object | null, depth: number, pass: Pass): unknown => {
   if (Exit.isExit(value)) return Exit.map(value, (success) => copyAt(success, depth, pass))
   if (value instanceof RegExp && prototype === RegExp.prototype) return new RegExp(value)
   if (isSearchParams(value)) return Reflect.construct(value.constructor, [String(value)])
