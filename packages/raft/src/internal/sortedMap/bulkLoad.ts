@@ -1,14 +1,11 @@
 /** Builds a whole tree at a time, which is several times faster than inserting or removing its entries one by one. */
 import { Branch, Leaf, leaves, maxWidth, type Node } from "./btree.ts"
 import { compare, type Key } from "./keyOrder.ts"
+import { orderOf, type Steps, stepSize } from "./keySort.ts"
 
-/** Work that pauses every few milliseconds, so that a restore can let other fibers run. */
-export type Steps<A> = Generator<"pause", A, void>
+export { type Steps, stepSize }
 
 export type Entry<K, V> = readonly [key: K, value: V]
-
-/** The number of entries between two pauses. */
-export const stepSize = 2048
 
 /** Collects entries that arrive in ascending order. */
 class TreeBuilder<K, V> {
@@ -39,26 +36,18 @@ class TreeBuilder<K, V> {
 const slicesOf = <A>(all: ReadonlyArray<A>, size: number): Array<Array<A>> =>
   Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size))
 
-const byKey = (one: Entry<Key, unknown>, other: Entry<Key, unknown>): number => compare(one[0], other[0])
-
-/** A stable merge sort. It takes linear time for entries that are in order already, as in a snapshot. */
-function* sort<E extends Entry<Key, unknown>>(entries: ReadonlyArray<E>): Steps<Array<E>> {
-  if (entries.length <= stepSize) return entries.toSorted(byKey)
-  const half = entries.length >>> 1
-  const [left, right] = [yield* sort(entries.slice(0, half)), yield* sort(entries.slice(half))]
-  yield "pause"
-  const [last, first] = [left.at(-1), right[0]]
-  if (last === undefined || first === undefined || byKey(last, first) <= 0) return left.concat(right)
-  const merged: Array<E> = []
-  for (let inLeft = 0, inRight = 0;;) {
-    const one = left[inLeft]
-    const other = right[inRight]
-    if (one === undefined || other === undefined) return merged.concat(left.slice(inLeft), right.slice(inRight))
-    const isLeft = byKey(one, other) <= 0
-    if (isLeft) inLeft++
-    else inRight++
-    if (merged.push(isLeft ? one : other) % stepSize === 0) yield "pause"
+/** Skips the sort for the entries of a snapshot, which are in order already. */
+function* sort<E extends Entry<Key, unknown>>(entries: ReadonlyArray<E>): Steps<ReadonlyArray<E>> {
+  const [keys, sorted] = [new Array<Key>(), new Array<E>()]
+  let isSorted = true
+  for (const entry of entries) {
+    isSorted &&= compare(keys.at(-1) ?? entry[0], entry[0]) <= 0
+    if (keys.push(entry[0]) % stepSize === 0) yield "pause"
   }
+  if (isSorted) return entries
+  // The cast is safe, because the index is within the bounds of the array.
+  for (const at of yield* orderOf(keys)) if (sorted.push(entries[at] as E) % stepSize === 0) yield "pause"
+  return sorted
 }
 
 /** Builds a tree from entries in any order. If a key repeats, its last entry wins. */
@@ -67,8 +56,20 @@ export function* load<K extends Key, V>(entries: ReadonlyArray<Entry<K, V>>): St
   let count = 0
   for (const entry of sorted) {
     const next = sorted[++count]
-    if (next === undefined || byKey(entry, next) !== 0) builder.add(entry[0], entry[1])
+    if (next === undefined || compare(entry[0], next[0]) !== 0) builder.add(entry[0], entry[1])
     if (count % stepSize === 0) yield "pause"
+  }
+  return builder.end()
+}
+
+/** Builds a tree from distinct keys in any order. */
+export function* loadDistinct<K extends Key, V>(keys: ReadonlyArray<K>, values: ReadonlyArray<V>): Steps<Node<K, V>> {
+  const builder = new TreeBuilder<K, V>()
+  let count = 0
+  for (const at of yield* orderOf(keys)) {
+    // The casts are safe, because the index is within the bounds of both arrays.
+    builder.add(keys[at] as K, values[at] as V)
+    if (++count % stepSize === 0) yield "pause"
   }
   return builder.end()
 }

@@ -11,6 +11,7 @@ import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as PackageCopies from "../../shared/PackageCopies.ts"
 import * as Btree from "./btree.ts"
 import { compare, endOf, type Key, max, min } from "./keyOrder.ts"
+import { Walk } from "./walk.ts"
 
 export interface Range {
   /** The inclusive lower bound. Default: unbounded. */
@@ -100,17 +101,7 @@ export function* within<K extends Key, V>(
   const { isBackwards = false, prefix } = range
   const from = prefix === undefined ? range.from : max(range.from, prefix)
   const to = prefix === undefined ? range.to : min(range.to, endOf(prefix))
-  for (const { keys, values } of Btree.leaves(root, isBackwards ? to : from, isBackwards)) {
-    const start = from === undefined ? 0 : Btree.countBefore(keys, from)
-    const end = to === undefined ? keys.length : Btree.countBefore(keys, to)
-    for (let each = start; each < end; each++) {
-      const index = isBackwards ? start + end - 1 - each : each
-      // The casts are safe, because the index is within the bounds of both arrays.
-      yield [keys[index] as K, values[index] as V]
-    }
-    const isPast = isBackwards ? start > 0 : end < keys.length
-    if (isPast) return
-  }
+  for (const walk = new Walk(root, { from, to, isBackwards }); walk.advance();) yield [walk.key, walk.value]
 }
 
 /** The schema's identifier, by which `chunkPlan.ts` recognizes it. */

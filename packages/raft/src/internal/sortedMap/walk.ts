@@ -1,0 +1,58 @@
+/** Visits the entries of a tree in a key range, without an allocation for each. */
+import { countBefore, Leaf, leaves, type Node } from "./btree.ts"
+import type { Key } from "./keyOrder.ts"
+
+/** `from` is inclusive, and `to` is exclusive. */
+interface Bounds {
+  readonly from: Key | undefined
+  readonly to: Key | undefined
+  readonly isBackwards: boolean
+}
+
+const beforeFirst = new Leaf<never, never>([], [])
+
+/** It stands at an entry whenever `advance` has returned true, which makes the casts safe. */
+export class Walk<K extends Key, V> {
+  leaf: Leaf<K, V> = beforeFirst
+  at = 0
+  private readonly bounds: Bounds
+  /** Undefined once the range ends in the current leaf. */
+  private rest: Iterator<Leaf<K, V>, void> | undefined
+  private remaining = 0
+
+  constructor(root: Node<K, V>, bounds: Bounds) {
+    this.bounds = bounds
+    this.rest = leaves(root, bounds.isBackwards ? bounds.to : bounds.from, bounds.isBackwards)
+  }
+
+  get key(): K {
+    return this.leaf.keys[this.at] as K
+  }
+
+  get value(): V {
+    return this.leaf.values[this.at] as V
+  }
+
+  advance(): boolean {
+    while (this.remaining <= 0) {
+      const next = this.rest?.next()
+      if (next === undefined || next.done === true) return false
+      this.enter(next.value)
+    }
+    this.remaining--
+    this.at += this.bounds.isBackwards ? -1 : 1
+    return true
+  }
+
+  private enter(leaf: Leaf<K, V>): void {
+    const { from, isBackwards, to } = this.bounds
+    // The bound at which the walk starts can only cut the first leaf.
+    const isFirst = this.leaf === beforeFirst
+    const start = from !== undefined && (isFirst || isBackwards) ? countBefore(leaf.keys, from) : 0
+    const end = to !== undefined && (isFirst || !isBackwards) ? countBefore(leaf.keys, to) : leaf.size
+    if (isBackwards ? start > 0 : end < leaf.size) this.rest = undefined
+    this.leaf = leaf
+    this.at = isBackwards ? end : start - 1
+    this.remaining = end - start
+  }
+}
