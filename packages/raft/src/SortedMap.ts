@@ -224,4 +224,4 @@ export const remove: {
 )
 
 const withRoot = <K extends Key, V>(self: SortedMap<K, V>, root: Btree.Node<K, V>): SortedMap<K, V> =>
-  root === self.root ? self : new Sorted.SortedMap(root)
+  root === self.root ? self : new Sorted.SortedMap(root, self)

@@ -5,12 +5,14 @@ import * as Hash from "effect/Hash"
 import { type Inspectable, NodeInspectSymbol, toJson } from "effect/Inspectable"
 import * as Pipeable from "effect/Pipeable"
 import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaParser from "effect/SchemaParser"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as PackageCopies from "../../shared/PackageCopies.ts"
 import * as Btree from "./btree.ts"
 import { compare, endOf, type Key, max, min } from "./keyOrder.ts"
+import * as Validation from "./validation.ts"
 import { Walk } from "./walk.ts"
 
 export interface Range {
@@ -34,10 +36,40 @@ export class SortedMap<K extends Key, out V> extends Pipeable.Class
 
   /** @internal */
   readonly root: Btree.Node<K, V>
+  #valid: Validation.ValidVersion | undefined
 
-  constructor(root: Btree.Node<K, V>) {
+  /** `source` is the map of which this one is an update. */
+  constructor(root: Btree.Node<K, V>, source?: object) {
     super()
     this.root = root
+    this.#valid = source && SortedMap.validVersionOf(source)
+  }
+
+  /** @internal */
+  static validVersionOf(map: object): Validation.ValidVersion | undefined {
+    // The private field of a map from another copy of this package is inaccessible.
+    return #valid in map ? map.#valid : undefined
+  }
+
+  /** @internal */
+  static markValid(map: SortedMap<Key, unknown>, parser: Validation.Parser): void {
+    if (#valid in map) map.#valid = Validation.isSmall(map) ? undefined : { root: map.root, parser }
+  }
+
+  /**
+   * Replaces entries, including their keys, with what a schema has made of them.
+   *
+   * @internal
+   */
+  withCopies(entries: ReadonlyArray<readonly [K, V]>): SortedMap<K, V> {
+    let { root } = this
+    for (const [key, value] of entries) {
+      const updated = Btree.set(root, key, value)
+      // With the same value, `set` keeps the old key, which may be the handler's own array or -0.
+      const hasOldKey = updated === root && (typeof key === "object" || key === 0)
+      root = hasOldKey ? Btree.set(Btree.remove(root, key), key, value) : updated
+    }
+    return new SortedMap(root, this)
   }
 
   get size(): number {
@@ -113,7 +145,7 @@ export type Constraint = Schema.Codec<unknown, unknown>
 export const schema = <K extends KeySchema, V extends Constraint>(key: K, value: V) =>
   schemaOf<SortedMap<K["Type"], V["Type"]>, SortedMap<K["Encoded"], V["Encoded"]>, K, V>(key, value, {
     is: (input) => input instanceof SortedMap,
-    of: (map) => map,
+    of: (map) => new SortedMap(map.root, map),
     annotations: { expected: "SortedMap" }
   })
 
@@ -122,6 +154,27 @@ interface Class<A> {
   readonly is: (value: unknown) => value is SortedMap<Key, unknown>
   readonly of: (map: SortedMap<Key, unknown>) => A
   readonly annotations: Readonly<Record<string, unknown>>
+}
+
+/** Creates the parser of a map's entries. Unless it transforms them, it skips those that are known to be valid. */
+const parserOf = <A extends SortedMap<Key, unknown>>(key: KeySchema, value: Constraint, of: Class<A>["of"]) => {
+  const parse = SchemaParser.decodeUnknownEffect(Schema.Array(Schema.Tuple([key, value])))
+  const onlyValidates = [key, value].every(({ ast }) => SchemaAST.toType(ast) === ast)
+  return (map: SortedMap<Key, unknown>, options: SchemaAST.ParseOptions): Effect.Effect<A, SchemaIssue.Issue> => {
+    const parseAll = () => Effect.mapEager(parse(Array.from(map), options), (entries) => of(fromIterable(entries)))
+    if (!onlyValidates || Validation.isSmall(map)) return parseAll()
+    const parser = { key: key.ast, value: value.ast, options: JSON.stringify(options) }
+    const entries = Validation.unparsed(map.root, SortedMap.validVersionOf(map), parser)
+    const parsed = entries === undefined ? parseAll() : Effect.mapBothEager(parse(entries, options), {
+      onSuccess: (copies) => of(of(map).withCopies(copies)),
+      onFailure: (issue) => Validation.locate(issue, entries, map.root)
+    })
+    return Effect.mapEager(parsed, (valid) => {
+      // Without a change, the map keeps a version that may hold for other options too.
+      if (entries?.length !== 0) SortedMap.markValid(valid, parser)
+      return valid
+    })
+  }
 }
 
 export const schemaOf = <
@@ -137,14 +190,13 @@ export const schemaOf = <
   Schema.declareConstructor<A, E>()(
     [key, value],
     ([key, value]) => {
-      const parse = SchemaParser.decodeUnknownEffect(Schema.Array(Schema.Tuple([key, value])))
+      const parse = parserOf(key, value, of)
       return (input, ast, options) =>
         is(input)
-          ? Effect.mapBothEager(parse(Array.from(input), options), {
-            onSuccess: (entries) => of(fromIterable(entries)),
-            onFailure: (issue) =>
-              new SchemaIssue.Composite(ast, [new SchemaIssue.Pointer(["entries"], issue)], input, options)
-          })
+          ? Effect.mapErrorEager(
+            parse(input, options),
+            (issue) => new SchemaIssue.Composite(ast, [new SchemaIssue.Pointer(["entries"], issue)], input, options)
+          )
           : Effect.fail(new SchemaIssue.InvalidType(ast, input, options))
     },
     {

@@ -31,8 +31,8 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   #indexed: Indexed<K> | undefined
 
   /** @internal */
-  constructor(root: Btree.Node<K, V>, indexes: ReadonlyArray<Index>, indexed?: Indexed<K>) {
-    super(root)
+  constructor(root: Btree.Node<K, V>, indexes: ReadonlyArray<Index>, indexed?: Indexed<K>, source?: object) {
+    super(root, source)
     this.indexes = indexes
     this.#indexed = indexed
   }
@@ -45,7 +45,7 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   static of<K extends Key, V, I, U>(map: SortedMap<K, V>, indexes: ReadonlyArray<Index>): Table<K, V, I, U> {
     // The private field of a table from another copy of this package is inaccessible.
     const isReusable = map instanceof Table && #indexed in map && map.indexes === indexes
-    return new Table(map.root, indexes, isReusable ? map.#indexed : undefined)
+    return new Table(map.root, indexes, isReusable ? map.#indexed : undefined, map)
   }
 
   /** @internal */
@@ -67,6 +67,21 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   }
 
   /** @internal */
+  override withCopies(entries: ReadonlyArray<readonly [K, V]>): Table<K, V, I, U> {
+    const { root } = super.withCopies(entries)
+    return new Table(root, this.indexes, this.#indexed && this.#indexedWith(entries), this)
+  }
+
+  /** A schema never fails because of an index function. If one throws, it throws again on the table's next use. */
+  #indexedWith(entries: ReadonlyArray<readonly [K, V]>): Indexed<K> | undefined {
+    try {
+      return entries.reduce<Table<K, V, I, U>>((table, [key, row]) => table.with(key, row), this).#indexed
+    } catch {
+      return undefined
+    }
+  }
+
+  /** @internal */
   without(key: K): Table<K, V, I, U> {
     return this.#update(Btree.remove(this.root, key), key, [])
   }
@@ -78,7 +93,7 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
       index,
       tree: move(index, tree, key, old ? positionsOf(index, old[0], old[1]) : [], positions[at] ?? [])
     }))
-    return new Table(root, this.indexes, indexed)
+    return new Table(root, this.indexes, indexed, this)
   }
 
   /**
@@ -105,7 +120,8 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
     return new Table(
       BulkLoad.filter(this.root, (key) => !isRemoved(key)),
       this.indexes,
-      this.#indexed?.map(({ index, tree }) => ({ index, tree: restOf(index, tree) }))
+      this.#indexed?.map(({ index, tree }) => ({ index, tree: restOf(index, tree) })),
+      this
     )
   }
 }

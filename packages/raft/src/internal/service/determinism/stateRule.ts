@@ -28,11 +28,22 @@ export class Rejection extends Error {
 export const losses = ["data", "type", "unionField", "encodedTag", "bigIntTag", "numericKey", "depth"] as const
 export type Loss = typeof losses[number]
 
+/** A large value of which a change has visited every entry; see `wholeCopies.ts`. */
+export interface WholeCopy {
+  readonly path: ReadonlyArray<string>
+  readonly cause: "array" | "flat" | "hashed" | "sorted" | "moved" | "encoded" | "constructor" | "unfinalized"
+}
+
 export interface Findings {
   /** Why the state fails a schema check; undefined if it passes. */
   invalid: string | undefined
   /** Describes a declared field that the legacy rule dropped. */
   lostField?: string | undefined
+  copies?: ReadonlyArray<WholeCopy> | undefined
+  /** Whether `invalid` fails the command. */
+  isStrict?: boolean
+  /** See `sharedRows.ts`. Default: `false`. */
+  readonly sharesRows?: boolean
   /** The losses to accept. Default: none. */
   readonly tolerated?: ReadonlyArray<Loss>
   /** Replaces the depth test; see `legacy/capabilities.ts`. */

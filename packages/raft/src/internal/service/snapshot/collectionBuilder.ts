@@ -13,6 +13,8 @@ interface Target {
   readonly kind: Kind
   /** Set if a `SortedMap` is a table. */
   readonly indexes?: ReadonlyArray<Index> | undefined
+  /** See `codec/validMaps.ts`. */
+  readonly validMaps?: { check(map: SortedMap<Key, unknown>): BulkLoad.Steps<void> }
 }
 
 /** `finish` replaces `end` for a collection that takes many steps to complete. */
@@ -22,20 +24,20 @@ type Collection =
 
 type SortedEntry = BulkLoad.Entry<Key, unknown>
 
-function* sorted(entries: ReadonlyArray<SortedEntry>, indexes: Target["indexes"]): BulkLoad.Steps<unknown> {
+function* sorted(entries: ReadonlyArray<SortedEntry>, { indexes, validMaps }: Target): BulkLoad.Steps<unknown> {
   const root = yield* BulkLoad.load(entries)
-  if (indexes === undefined) return new SortedMap(root)
-  const table = new Table(root, indexes)
-  yield* table.buildIndexes()
-  return table
+  const map = indexes === undefined ? new SortedMap(root) : new Table(root, indexes)
+  if (validMaps !== undefined) yield* validMaps.check(map)
+  if (map instanceof Table) yield* map.buildIndexes()
+  return map
 }
 
 /** A map's codec returns key-value pairs. */
 type AnyPair = readonly [unknown, unknown]
 
 /** Creates an empty builder. */
-export const collect = ({ indexes, kind }: Target): Collection => {
-  switch (kind) {
+export const collect = (target: Target): Collection => {
+  switch (target.kind) {
     case "Array": {
       const array: Array<unknown> = []
       return { add: (elements) => elements.forEach((element) => array.push(element)), end: () => array }
@@ -60,7 +62,7 @@ export const collect = ({ indexes, kind }: Target): Collection => {
       const add = (elements: ReadonlyArray<unknown>) => {
         for (const entry of elements as ReadonlyArray<SortedEntry>) entries.push(entry)
       }
-      return { add, finish: () => sorted(entries, indexes) }
+      return { add, finish: () => sorted(entries, target) }
     }
     case "HashSet": {
       let set = HashSet.empty<unknown>()
