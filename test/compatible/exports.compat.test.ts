@@ -26,6 +26,15 @@ const added = [
 /** The newest feature level rises, and its literal type with it. */
 const newestLevel = /FeatureLevel\.newest cannot be used as before\. Type '\d+' /
 
+/**
+ * These conditional types have new branches, for dates and for `keys`, which 0.8.0 rejected. Their other results are
+ * unchanged, but TypeScript cannot prove that for a type parameter.
+ */
+const widerIndexes = [
+  /Table(?:\.|: )Cursor cannot be read as before\. .*DateAs<.* is not assignable to type 'never'/,
+  /Table(?:\.|: )schema cannot be used as before\. .* is not assignable to type 'ReturningKeys</
+]
+
 /** Allowed differences from the releases before 0.7.0, each with its reason. */
 const acceptedBefore070 = [
   // Only `Replicated.Service` creates these classes. Their functions have gained arguments, and may return more.
@@ -93,7 +102,11 @@ describe("exports", () => {
     const packages = globSync("{effect-raft,@effect-raft/*}", { cwd: join(old, "node_modules") })
     assert.isAtLeast(packages.length, 5)
     const problems = compare(packages, old, current, join(work, release, "packages"))
-    const accepted = [newestLevel, ...releasesSince("0.7.0").includes(release) ? [] : acceptedBefore070]
+    const accepted = [
+      newestLevel,
+      ...widerIndexes,
+      ...releasesSince("0.7.0").includes(release) ? [] : acceptedBefore070
+    ]
     assert.strictEqual(problems.filter((problem) => !accepted.some((each) => each.test(problem))).join("\n"), "")
   })
 
