@@ -1,6 +1,6 @@
 /** Visits the entries of a tree in a key range, without an allocation for each. */
 import { countBefore, Leaf, leaves, type Node } from "./btree.ts"
-import type { Key } from "./keyOrder.ts"
+import { compare, type Key } from "./keyOrder.ts"
 
 /** `from` is inclusive, and `to` is exclusive. */
 interface Bounds {
@@ -44,12 +44,19 @@ export class Walk<K extends Key, V> {
     return true
   }
 
+  /** One comparison saves two searches in each leaf between the first and the last. Only a root can be empty. */
+  private reachesEndOf({ keys }: Leaf<K, V>): boolean {
+    const { from, isBackwards, to } = this.bounds
+    return isBackwards
+      ? from === undefined || compare(keys[0] as K, from) >= 0
+      : to === undefined || compare(keys.at(-1) as K, to) < 0
+  }
+
   private enter(leaf: Leaf<K, V>): void {
     const { from, isBackwards, to } = this.bounds
-    // The bound at which the walk starts can only cut the first leaf.
-    const isFirst = this.leaf === beforeFirst
-    const start = from !== undefined && (isFirst || isBackwards) ? countBefore(leaf.keys, from) : 0
-    const end = to !== undefined && (isFirst || !isBackwards) ? countBefore(leaf.keys, to) : leaf.size
+    const isWhole = this.leaf !== beforeFirst && this.reachesEndOf(leaf)
+    const start = isWhole || from === undefined ? 0 : countBefore(leaf.keys, from)
+    const end = isWhole || to === undefined ? leaf.size : countBefore(leaf.keys, to)
     if (isBackwards ? start > 0 : end < leaf.size) this.rest = undefined
     this.leaf = leaf
     this.at = isBackwards ? end : start - 1
