@@ -7,17 +7,22 @@ import { embeddedWorkers, workerLocators } from "./scripts/packaging/bundlePacka
 import { type Tier, tiers, tierThatRuns } from "./scripts/runners/tiers.ts"
 import { isComplete } from "./test/fixtures/completeRun.ts"
 
-const isUnitRun = process.env["TEST_TIER"] === "unit"
+const tier = process.env["TEST_TIER"]
+
+const isInVirtualTime = tier === "unit" || tier === "search"
 
 /** With a seed, as in `pnpm torture`, randomized tests run many more iterations. */
 const isSeeded = process.env["SEED"] !== undefined
+
+/** A search in the background may get only a twentieth of a core for minutes. */
+const isSlow = isSeeded || tier === "search"
 
 const files = globSync(["{packages,examples}/*/test/**/*.test.ts", "{scripts,test}/**/*.test.ts"], {
   cwd: import.meta.dirname,
   exclude: ["**/node_modules"]
 }).map((file) => file.replaceAll(sep, "/"))
 
-const filesOf = (tier: Tier): Array<string> => files.filter((file) => tierThatRuns(file, isComplete) === tier)
+const filesOf = (name: Tier): Array<string> => files.filter((file) => tierThatRuns(file, isComplete) === name)
 
 export default defineConfig({
   // Nodes in a test's own process start their workers as installed packages do, which takes a third of the time.
@@ -36,12 +41,12 @@ export default defineConfig({
     // Loading Effect takes longer than running most test files. Isolation is unnecessary, because the packages have no
     // global state.
     isolate: false,
-    // Outside the unit tier, many tests wait for child processes, so one extra worker keeps the cores busy.
-    maxWorkers: availableParallelism() + (isUnitRun ? 0 : 1),
+    // In real time, many tests wait for child processes, so one extra worker keeps the cores busy.
+    maxWorkers: availableParallelism() + (isInVirtualTime ? 0 : 1),
     silent: "passed-only",
     // These timeouts only catch hangs, and allow for a slow or busy machine.
-    testTimeout: isSeeded ? 1_800_000 : 600_000,
-    hookTimeout: isSeeded ? 1_800_000 : 300_000,
+    testTimeout: isSlow ? 1_800_000 : 600_000,
+    hookTimeout: isSlow ? 1_800_000 : 300_000,
     env: {
       // Tests start hundreds of Node.js processes from mostly the same sources. The cache halves their startup time.
       NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/node", import.meta.url)),

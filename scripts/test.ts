@@ -12,9 +12,9 @@
  *
  * With `FAIL_ON_SKIP=1`, a skipped test fails unless `tally.ts` expects it.
  */
-import { spawn, spawnSync } from "node:child_process"
 import { mkdirSync, readFileSync, rmSync } from "node:fs"
 import { folders } from "./packaging/packages.ts"
+import { type Mode, runCommand } from "./runners/runCommand.ts"
 import {
   failUnexpectedSkip,
   isFailure,
@@ -24,7 +24,7 @@ import {
   summaryOf,
   withFailure
 } from "./runners/tally.ts"
-import { reports, selectTiers, tiers } from "./runners/tiers.ts"
+import { reports, runTiers, selectTiers, tiers } from "./runners/tiers.ts"
 
 type Gate = readonly [name: string, command: string, ...args: ReadonlyArray<string>]
 
@@ -52,47 +52,34 @@ const isComplete = process.argv[2] === "--complete"
 /** The duration of each step, which the run prints at its end. */
 const durations: Array<string> = []
 
-const timed = async <A>(name: string, step: () => A | Promise<A>): Promise<A> => {
+const timed = async <A>(name: string, step: () => Promise<A>): Promise<A> => {
   const start = performance.now()
   const result = await step()
   durations.push(`${name} ${((performance.now() - start) / 60_000).toFixed(1)}`)
   return result
 }
 
-const shell = process.platform === "win32"
+const runGate = async ([name, command, ...args]: Gate): Promise<Result> => {
+  const start = performance.now()
+  const hasPassed = await runCommand(command, args, "buffered")
+  console.log(`${hasPassed ? "✓" : "✗"} ${name} (${((performance.now() - start) / 1000).toFixed(1)} s)`)
+  return { name, outcome: hasPassed ? "passed" : "failed" }
+}
 
-/** Runs a check and buffers its output until it exits, because checks run concurrently. */
-const runGate = ([name, command, ...args]: Gate): Promise<Result> =>
-  new Promise((resolve) => {
-    const start = performance.now()
-    const colors = process.stdout.isTTY ? { FORCE_COLOR: "1" } : {}
-    const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, ...colors }, shell })
-    const chunks: Array<string> = []
-    for (const output of [child.stdout, child.stderr]) {
-      output.setEncoding("utf8").on("data", (text: string) => chunks.push(text))
-    }
-    child.on("error", (error) => chunks.push(`${command} did not start: ${error.message}\n`))
-    child.on("close", (code) => {
-      process.stdout.write(chunks.join(""))
-      console.log(`${code === 0 ? "✓" : "✗"} ${name} (${((performance.now() - start) / 1000).toFixed(1)} s)`)
-      resolve({ name, outcome: code === 0 ? "passed" : "failed" })
-    })
-  })
-
-/** Runs Vitest in a new process, so that a tier shares neither workers nor cores with another. */
-const runVitest = (name: string, args: ReadonlyArray<string>): ReadonlyArray<Result> => {
+/** Runs Vitest in a new process, so that a tier shares no workers with another. */
+const runVitest = async (name: string, args: ReadonlyArray<string>, mode: Mode): Promise<ReadonlyArray<Result>> => {
   const report = `${reports}/${name}.json`
   // Delete the previous report, so that it is not read if Vitest crashes.
   rmSync(report, { force: true })
   mkdirSync(reports, { recursive: true })
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`]
-  const env = { ...process.env, TEST_TIER: name, TEST_COMPLETE: isComplete ? "1" : undefined }
-  const { error, status } = spawnSync("vitest", ["run", ...reporters, ...args], { stdio: "inherit", env, shell })
+  const env = { TEST_TIER: name, TEST_COMPLETE: isComplete ? "1" : undefined }
+  const hasPassed = await runCommand("vitest", ["run", ...reporters, ...args], mode, env)
   try {
     const results = resultsOf(JSON.parse(readFileSync(report, "utf8")))
-    return status === 0 ? results : withFailure(results, `${name}: an error outside any test`)
+    return hasPassed ? results : withFailure(results, `${name}: an error outside any test`)
   } catch (cause) {
-    return withFailure([], `${name}: Vitest wrote no report: ${error ?? cause}`)
+    return withFailure([], `${name}: Vitest wrote no report: ${cause}`)
   }
 }
 
@@ -100,21 +87,24 @@ const run = async (args: ReadonlyArray<string>): Promise<ReadonlyArray<Result>> 
   const [flag, choice, ...rest] = args.length === 0 ? ["--tier", "unit"] : args
   if (flag !== "--tier") {
     const projects = selectTiers("all", isComplete).map((tier) => `--project=${tier}`)
-    return timed("tests", () => runVitest("filtered", [...projects, ...args]))
+    return runVitest("filtered", [...projects, ...args], "foreground")
   }
   const chosen = selectTiers(choice, isComplete)
   if (chosen.length === 0) return withFailure([], `--tier must be one of ${tiers.join(", ")}, others or all`)
   const gates = gatesOf(args[1])
-  const all = gates.length === 0 ? [] : await timed("static checks", () => Promise.all(gates.map(runGate)))
-  for (const tier of chosen) all.push(...await timed(tier, () => runVitest(tier, [`--project=${tier}`, ...rest])))
-  return all
+  const checks = gates.length === 0 ? [] : await timed("static checks", () => Promise.all(gates.map(runGate)))
+  const tests = await runTiers(chosen, (tier, mode) => {
+    const label = mode === "background" ? `${tier} (in the background)` : tier
+    return timed(label, () => runVitest(tier, [`--project=${tier}`, ...rest], mode))
+  })
+  return [...checks, ...tests.flat()]
 }
 
 const given = process.argv.slice(isComplete ? 3 : 2)
-const reported = await run(isComplete && given.length === 0 ? ["--tier", "all"] : given)
+const reported = await timed("total", () => run(isComplete && given.length === 0 ? ["--tier", "all"] : given))
 const results = process.env["FAIL_ON_SKIP"] === "1" ? reported.map(failUnexpectedSkip) : reported
 
-if (durations.length > 0) console.log(`Minutes: ${durations.join(", ")}`)
+console.log(`Minutes: ${durations.join(", ")}`)
 for (const failure of results.filter(isFailure)) console.log(lineOf(failure))
 process.exitCode = results.some(isFailure) ? 1 : 0
 console.log(summaryOf(results))

@@ -1,7 +1,8 @@
 /** The test tiers. A file's suffix selects its tier, as in `walk.search.test.ts`; a file without one is in `unit`. */
+import type { Mode } from "./runCommand.ts"
 
 /**
- * The tiers, in the order in which they run. The CPU budget has its own, because concurrent tests raise the CPU time
+ * The tiers, in the order in which they start. The CPU budget has its own, because concurrent tests raise the CPU time
  * that it measures by a tenth or more. Only `pnpm verify` runs the release tier.
  */
 export const tiers = ["unit", "search", "system", "compat", "package", "budget", "release"] as const
@@ -33,4 +34,22 @@ export const selectTiers = (choice: string | undefined, isComplete: boolean): Re
   const all = tiers.filter((tier) => isComplete || tier !== "release")
   if (choice === "all") return all
   return choice === "others" ? all.filter((tier) => tier !== "unit") : tiers.filter((tier) => tier === choice)
+}
+
+/** These tiers leave cores idle while they wait for timers and disks, and while their last files run. */
+const besideSearch: ReadonlyArray<Tier> = ["system", "compat", "package"]
+
+/** Runs tiers in order, except that the search uses the idle cores of the tiers that follow it. */
+export const runTiers = async <A>(
+  chosen: ReadonlyArray<Tier>,
+  run: (tier: Tier, mode: Mode) => Promise<A>
+): Promise<ReadonlyArray<A>> => {
+  const runs: Array<Promise<A>> = []
+  for (const tier of chosen) {
+    if (!besideSearch.includes(tier)) await Promise.all(runs)
+    const mode = tier === "search" && chosen.some((each) => besideSearch.includes(each)) ? "background" : "foreground"
+    runs.push(run(tier, mode))
+    if (mode === "foreground") await runs.at(-1)
+  }
+  return Promise.all(runs)
 }

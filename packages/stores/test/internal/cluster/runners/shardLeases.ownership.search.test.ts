@@ -122,7 +122,7 @@ const seeds = SEED === undefined
 
 describe.each(seeds)("no singleton runs twice, and all run after the faults end: seed %s", (seed) => {
   const test = (name: string, run: (client: Client) => Effect.Effect<void, never, Scope.Scope>) =>
-    it.effect(name, () => Effect.flatMap(service, run).pipe(Effect.scoped, inTime, Random.withSeed(seed)), 60_000)
+    it.effect(name, () => Effect.flatMap(service, run).pipe(Effect.scoped, inTime, Random.withSeed(seed)))
   test("with long delays", (client) => simulate(client, 3 * lockExpiration, ["second", "third"]))
   test("with a shared address", (client) => simulate(client, lockExpiration, ["first", "third"]))
   test("with an older member", (client) => simulate(withOlderMember(client), lockExpiration, ["second", "third"]))
