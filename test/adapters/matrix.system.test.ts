@@ -13,6 +13,7 @@ import { join } from "node:path"
 import { endpoint } from "../../examples/websocket/test/endpoint.ts"
 import { temporaryDirectory } from "../../packages/storage/test/temporaryDirectory.ts"
 import { busyMachine } from "../fixtures/busyMachine.ts"
+import { sampleOf } from "../fixtures/completeRun.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 
 const migrate = Migrator.make({})({
@@ -69,13 +70,13 @@ const networks: Record<string, () => MakeEndpoint> = {
   }
 }
 
-/** Each of the 18 starts waits for an election, and each stop for a successor that is stopping too. */
+/** Each start waits for an election, and each stop for a successor that is stopping too. */
 const timeouts = { ...busyMachine, electionTimeout: 500, shutdownTimeout: 200 }
 
 const concurrently = { concurrency: "unbounded" } as const
 
-for (const [storageName, makeStorage] of Object.entries(storages)) {
-  for (const [networkName, makeNetwork] of Object.entries(networks)) {
+for (const [row, [storageName, makeStorage]] of Object.entries(storages).entries()) {
+  for (const [networkName, makeNetwork] of sampleOf(Object.entries(networks), 3, row)) {
     it.live(`SQL, a migration, a lock and cron survive a restart on ${storageName} storage over ${networkName}`, () =>
       Effect.gen(function*() {
         const root = yield* temporaryDirectory

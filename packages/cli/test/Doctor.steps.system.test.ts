@@ -4,6 +4,7 @@ import { Effect } from "effect"
 import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { sampleOf } from "../../../test/fixtures/completeRun.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 
 const corruptSnapshot = (directory: string, storage: "file" | "sqlite", offset = 6000) => {
@@ -25,7 +26,9 @@ const printed = (out: string, prefix: string, path: (name: string) => string) =>
     .split(" ").map((word) => /^\w+\.\w+$/.test(word) ? path(word) : word)
 
 describe.each(["file", "sqlite"] as const)("a corrupt snapshot in %s storage", (storage) => {
-  it.live.each(["behind the log", "corrupt"])("loses no row if the database is %s", (state) =>
+  const states = sampleOf(["behind the log", "corrupt"], 2, storage === "file" ? 0 : 1)
+
+  it.live.each(states)("loses no row if the database is %s", (state) =>
     Effect.gen(function*() {
       const { path, run, start, succeed } = yield* SqlNodes.make
       const first = yield* start("app", { storage })

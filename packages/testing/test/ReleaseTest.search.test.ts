@@ -387,7 +387,7 @@ describe("beside other services", () => {
   const timer = Timer.toLayer(0, {}, { due: (last) => last + 60_000, onDue: (_, now) => now })
   const withTimer = orders.map((node) => (limit: number) => [...node(limit), timer])
 
-  it.effect.each([...orders, ...withTimer])(
+  it.effect.each([...sampleOf(orders, 2), ...sampleOf(withTimer, 2, 1)])(
     "a service whose state never changes gets no verdict (%#)",
     (node) =>
       Effect.gen(function*() {

@@ -7,6 +7,7 @@ import { Effect, Logger } from "effect"
 import { SqlClient } from "effect/sql"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
 import { backends } from "../../../backends.ts"
 import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
@@ -79,6 +80,7 @@ const failures: ReadonlyArray<readonly [name: string, before: Files, after: File
 ]
 
 describe.each(backends)("Drizzle migrations on %s", (_, backend) => {
+  const column = backends.findIndex(([, each]) => each === backend)
   const setUp = Effect.fnUntraced(function*(before: Files) {
     const [sql, config] = [yield* backend, yield* folderOf(before)]
     const run = async (text: string) => ({ rows: [...await Effect.runPromise(sql.unsafe(text).values)] })
@@ -92,7 +94,7 @@ describe.each(backends)("Drizzle migrations on %s", (_, backend) => {
     return { sql, migrate, warnings, log: Effect.map(sql`SELECT * FROM log`.values, (rows) => rows.join("")) }
   })
 
-  for (const [name, before, after, expected, warns] of histories) {
+  for (const [name, before, after, expected, warns] of sampleOf(histories, backends.length, column)) {
     it.live(`applies each change once after ${name}`, () =>
       Effect.gen(function*() {
         const { log, migrate, sql, warnings } = yield* setUp(before)
@@ -104,7 +106,7 @@ describe.each(backends)("Drizzle migrations on %s", (_, backend) => {
       }))
   }
 
-  for (const [name, before, after, message] of failures) {
+  for (const [name, before, after, message] of sampleOf(failures, backends.length, column)) {
     it.live(`names the file and changes nothing after ${name}`, () =>
       Effect.gen(function*() {
         const { log, migrate } = yield* setUp(before)

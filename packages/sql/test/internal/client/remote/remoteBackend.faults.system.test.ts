@@ -5,6 +5,7 @@ import { Context, Effect, Layer, Stream } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { SqlClient, type SqlError } from "effect/sql"
 import { createServer } from "node:http"
+import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
 import { requestCodec } from "../../../../src/internal/statements/protocol/messages.ts"
 import { serve, urlOf } from "../../../route.ts"
 
@@ -70,19 +71,20 @@ const operations = (sql: SqlClient.SqlClient) => {
 }
 
 describe.each(ways)("a remote client's request that %s", (way) => {
-  it.live.each(
-    [
-      ["CatchUp", "transfers"],
-      ["Read", "reads"],
-      ["Next", "transfers"],
-      ["Check", "looks"],
-      ["Keep", "reports"],
-      ["ReadKept", "reports"],
-      ["Release", "reports"],
-      ["Keep", "streams"],
-      ["NextPiece", "streams"]
-    ] as const
-  )("is retried without side effects: %s when it %s", ([name, operation]) =>
+  const requests = [
+    ["CatchUp", "transfers"],
+    ["Read", "reads"],
+    ["Next", "transfers"],
+    ["Check", "looks"],
+    ["Keep", "reports"],
+    ["ReadKept", "reports"],
+    ["Release", "reports"],
+    ["Keep", "streams"],
+    ["NextPiece", "streams"]
+  ] as const
+  const sample = sampleOf(requests, 2, ways.indexOf(way))
+
+  it.live.each(sample)("is retried without side effects: %s when it %s", ([name, operation]) =>
     Effect.gen(function*() {
       const { sql: own, url } = yield* member
       yield* own`CREATE TABLE t (what)`

@@ -44,6 +44,12 @@ const start = Effect.gen(function*() {
       return { sql: Context.get(services, SqlClient.SqlClient), raft: Context.get(services, Raft.Raft) }
     })
   )
+  return { nodes, other }
+})
+
+/** The same members, with a large table. */
+const startWithRows = Effect.gen(function*() {
+  const { nodes, other } = yield* start
   const { sql } = nodes[0]!
   yield* sql`CREATE TABLE t (n)`
   yield* sql`INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000) SELECT 0 FROM n`
@@ -55,14 +61,14 @@ const update = (sql: SqlClient.SqlClient) => sql`UPDATE t SET n = digits() WHERE
 
 it.effect("a write through the majority is acknowledged, and the other member is rebuilt", () =>
   Effect.gen(function*() {
-    const { nodes, values } = yield* start
+    const { nodes, values } = yield* startWithRows
     yield* update(nodes[0]!.sql)
     assert.deepStrictEqual(yield* values, [17, 17, 17])
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
 it.effect("a write through the member that computes another value may have happened", () =>
   Effect.gen(function*() {
-    const { nodes, values } = yield* start
+    const { nodes, values } = yield* startWithRows
     const exit = yield* Effect.exit(update(nodes[2]!.sql))
     assert.isTrue(Exit.isFailure(exit))
     assert.include(String(exit), "different SQLite versions")
@@ -71,7 +77,7 @@ it.effect("a write through the member that computes another value may have happe
 
 it.effect("all rows are compared once the versions are equal again", () =>
   Effect.gen(function*() {
-    const { nodes, other, values } = yield* start
+    const { nodes, other, values } = yield* startWithRows
     other.isMixed = false
     // Unchecked, and before the leader's next poll.
     yield* update(nodes[0]!.sql)
@@ -104,7 +110,7 @@ it.effect.each([
     const { nodes } = yield* start
     const insert = ({ sql }: typeof nodes[number]) =>
       sql.withTransaction(Effect.andThen(sql.unsafe(query), sql`INSERT INTO numbers VALUES (digits())`))
-    yield* nodes[0]!.sql`DROP TABLE t; CREATE TABLE numbers (n)`
+    yield* nodes[0]!.sql`CREATE TABLE numbers (n)`
     assert.include(String(yield* Effect.exit(insert(nodes[2]!))), "different SQLite versions")
     yield* insert(nodes[0]!)
     assert.deepStrictEqual(yield* nodes[0]!.sql`SELECT n FROM numbers`.values, [[17], [17]])
