@@ -100,7 +100,8 @@ interface MapKind<M = unknown> {
 const mapOf = (random: Random, row: Schema.Codec<Row, unknown>): MapKind => {
   const Rows = Table.schema(Int, row, { indexes: { n: ({ n }) => [n] } })
   const table: MapKind<typeof Rows.Type> = {
-    ...Table,
+    get: Table.get,
+    set: (rows, key, value) => Table.set(rows, key, value),
     schema: Rows,
     empty: Table.empty(Rows),
     indexed: (rows) => Array.from(Table.range(rows, "n"), ([key]) => key)
@@ -174,7 +175,7 @@ const bigints = [0n, 1n, -1n, 15n, 16n, -15n, -16n, -17n, 10n ** 30n, -(10n ** 3
 const strings = ["", "a", "ab", "a\0", "a\0b", "a\0\0", "\0", "a\x01", "z", "\xff", "\uffff", "\ud83d", "é€"]
 
 const Scalar = Union([Schema.Boolean, Schema.Number, Schema.BigInt, Schema.String])
-const Indexed = Table.schema(Int, Struct({ a: Schema.Array(Scalar), u: Schema.Array(Scalar) }), {
+const Indexed = Table.schema(Int, Struct({ a: Schema.NonEmptyArray(Scalar), u: Schema.NonEmptyArray(Scalar) }), {
   indexes: { a: (row) => row.a, u: (row) => row.u },
   unique: ["u"]
 })
@@ -183,7 +184,7 @@ const Indexed = Table.schema(Int, Struct({ a: Schema.Array(Scalar), u: Schema.Ar
 export const reads = (seed: number): ReadonlyArray<string> => {
   const random = randomOf(seed)
   const scalar = () => pick<typeof Scalar.Type>(random, [true, false, ...numbers, ...bigints, ...strings])
-  const tuple = () => Array.from({ length: random(4) }, scalar)
+  const tuple = () => [scalar(), ...Array.from({ length: random(3) }, scalar)] as const
   const events: Array<unknown> = []
   let table = Table.empty(Indexed)
   for (let step = 1; step <= 3000; step++) {
@@ -192,7 +193,7 @@ export const reads = (seed: number): ReadonlyArray<string> => {
     else events.push(result.failure)
     if (step % 700 === 0) table = Table.fromIterable(Indexed, [...table].reverse())
     if (step % 10 > 0) continue
-    const bounds = random(2) === 0 ? { prefix: tuple().slice(1) } : { from: tuple(), to: tuple() }
+    const bounds = random(2) === 0 ? { prefix: [scalar()] as const } : { from: tuple(), to: tuple() }
     const range = { ...bounds, isBackwards: random(2) === 0, limit: 3 }
     const { entries, next } = Table.page(table, "a", range)
     events.push(entries, next, Table.page(table, "a", { ...range, cursor: next }).entries)

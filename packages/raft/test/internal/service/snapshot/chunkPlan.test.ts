@@ -35,8 +35,8 @@ const tagLast = (value: Codec) => Union([Struct({ value: Int, kind: Literal(1) }
 const withDefault = (value: Codec) => Struct({ value: Schema.withDecodingDefault<Codec>(Effect.succeed(few))(value) })
 
 const defaults = {
-  withDecodingDefault: Rows.pipe(Schema.withDecodingDefault(Effect.succeed(few))),
-  withDecodingDefaultKey: Rows.pipe(Schema.withDecodingDefaultKey(Effect.succeed(few))),
+  withDecodingDefault: Rows.pipe(Schema.withDecodingDefault<Codec>(Effect.succeed(few))),
+  withDecodingDefaultKey: Rows.pipe(Schema.withDecodingDefaultKey<Codec>(Effect.succeed(few))),
   withDecodingDefaultType: Rows.pipe(Schema.withDecodingDefaultType(Effect.succeed(few))),
   withDecodingDefaultTypeKey: Rows.pipe(Schema.withDecodingDefaultTypeKey(Effect.succeed(few)))
 }
