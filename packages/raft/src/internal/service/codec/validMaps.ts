@@ -5,8 +5,8 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { withoutPauses } from "../../primitives/withoutPauses.ts"
-import { leaves, maxWidth } from "../../sortedMap/btree.ts"
-import { type Steps, stepSize } from "../../sortedMap/bulkLoad.ts"
+import { leaves } from "../../sortedMap/btree.ts"
+import type { Steps } from "../../sortedMap/bulkLoad.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
 import { holdsFor, isSmall, type Parser } from "../../sortedMap/validation.ts"
@@ -16,6 +16,9 @@ import * as CompiledParsers from "./compiledParsers.ts"
 import { hasCheckedKeyParts, hasCheckedKeys } from "./schema/schemaAst.ts"
 
 type AnyMap = SortedMap<Key, unknown>
+
+/** A step validates at most 512 rows. It runs the user's checks, which cost more than the comparisons of a sort. */
+const leavesPerStep = 16
 
 /** Whether a parser may drop a part of a stored value, for example by selecting another member of a union. */
 export const mayDropParts = (ast: SchemaAST.AST): boolean =>
@@ -47,7 +50,7 @@ export class ValidMaps {
     let count = 0
     for (const { keys, values } of leaves(map.root, undefined, false)) {
       if (!tryOr(() => keys.every((key, at) => isKey(key) && isValue(values[at])), false)) return
-      if (++count % (stepSize / maxWidth) === 0) yield "pause"
+      if (++count % leavesPerStep === 0) yield "pause"
     }
     SortedMap.markValid(map, this.parser)
   }
