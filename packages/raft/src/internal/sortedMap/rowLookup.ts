@@ -24,8 +24,7 @@ const follow = <K extends Key, V>(root: Node<K, V>, path: number, key: Key): [K,
 /** Returns what `Btree.find` returns for the primary key at which a walk of an index stands. */
 export const findRow = <K extends Key, V>(root: Node<K, V>, walk: Walk<Key, Key>): [K, V] | undefined => {
   const { at, leaf, value: key } = walk
-  // A leaf from another copy of this package may have no paths.
-  const paths = leaf instanceof Leaf ? leaf.paths : []
+  const paths = Leaf.pathsOf(leaf)
   const guessed = follow(root, paths[at] ?? 0, key)
   if (guessed !== undefined) return guessed
   let node = root
