@@ -88,6 +88,8 @@ const ofSortedMap = ({ indexes, key: keySchema }: Of<"Collection">, row: SchemaA
       value: of(fromIterable(changed.map(([, entry]) => entry))),
       complete: (restored, isValid) => {
         const kept = of(after).withCopies(restored instanceof SortedMap ? [...restored] : [])
+        // Otherwise a follower would index all rows in one step, for its first read as the leader.
+        if (kept instanceof Table) kept.indexed()
         if (isValid) validMaps.advance(before, kept)
         return kept
       }

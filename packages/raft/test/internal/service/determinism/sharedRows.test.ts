@@ -39,6 +39,27 @@ for (const name of Record.keys(declarations())) {
     }))
 }
 
+it.effect.each(Record.keys(declarations()))(
+  "with %s, the first read of a member that has only applied writes builds no index",
+  Effect.fnUntraced(function*(name) {
+    let calls = 0
+    const byAmount = ({ amount }: typeof Row.Type) => {
+      calls++
+      return [amount] as const
+    }
+    const Counted = Table.schema(Schema.Int, Row, { indexes: { byAmount } })
+    const { update } = yield* start(declarationsOf(Counted, Table.empty(Counted))[name], Table.empty(Counted))
+    for (let id = 0; id < 40; id++) yield* update((rows) => Table.set(rows, id, rowOf(id)))
+    const found: Array<number> = []
+    yield* update((rows) => {
+      calls = 0
+      found.push(Table.count(rows, "byAmount"), calls)
+      return rows
+    })
+    assert.deepStrictEqual(found, [40, 0])
+  })
+)
+
 for (const name of ["a class", "a struct's make", "withDecodingDefaultKey"] as const) {
   it.effect(`without the capability, ${name} reindexes a row that a handler has mutated`, () =>
     Effect.gen(function*() {
