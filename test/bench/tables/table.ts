@@ -85,7 +85,8 @@ export const table: Table = {
   conditions: (options) =>
     `Three processes start with ${describeRows(options)}. The callers run in the leader's process. An update moves `
     + `both rows in one index. A page is a linearizable read of a random range of an index, with no `
-    + `concurrent writes. ${Bursts.describe(plan(options))}`,
+    + `concurrent writes. Work that followers finish after a burst counts as CPU time, but does not lower the `
+    + `rate. ${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
   flags: { rows: "100000" },
   plan,
