@@ -66,6 +66,17 @@ const declarations: Readonly<Record<string, (inner: Holder, random: Random) => H
     return around(inner, Union(members), (all) => ({ ...all, kind: 2 }))
   },
   Option: (inner) => around(inner, Schema.Option(inner.schema), ({ value }) => Option.some(value)),
+  "encoded Option": (inner, random) => {
+    const option = pick<(schema: Codec) => Codec>(random, [
+      Schema.OptionFromNullOr,
+      Schema.OptionFromNullishOr,
+      Schema.OptionFromOptionalKey,
+      Schema.OptionFromOptionalNullOr
+    ])(inner.schema)
+    const some = around(inner, option, ({ value }) => Option.some(value))
+    return around(some, Struct({ none: option, value: option }), (all) => ({ none: Option.none(), ...all }))
+  },
+  "record with checked keys": (inner) => around(inner, Schema.Record(Schema.NonEmptyString, inner.schema)),
   optional: (inner, random) => {
     const modify = pick<(schema: Codec) => Codec>(random, [Schema.NullOr, Schema.optional, Schema.optionalKey])
     return around(inner, Struct({ value: modify(inner.schema) }))

@@ -6,6 +6,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { isAmbiguous } from "./ambiguousUnions.ts"
 import { withoutDefault, withoutOptionalKey } from "./decodingDefault.ts"
+import { someOf } from "./encodedOption.ts"
 import { membersOf, partsOf, someLinked } from "./schema/schemaAst.ts"
 import { maySelectByChecks } from "./schema/shape.ts"
 
@@ -15,6 +16,8 @@ type AST = SchemaAST.AST
 const encodesByChecks = (ast: AST): boolean =>
   maySelectByChecks(ast) && someLinked(ast, ({ checks }) => checks !== undefined) &&
   someLinked(Schema.toCodecJson(Schema.make<Schema.Codec<unknown>>(ast)).ast, ({ encoding }) => encoding !== undefined)
+
+const needsOneStep = (ast: AST): boolean => isAmbiguous(ast) || someLinked(ast, encodesByChecks)
 
 const encodedPartsOf = (ast: AST): ReadonlyArray<AST> => membersOf(SchemaAST.toEncoded(ast)).flatMap(partsOf)
 
@@ -27,6 +30,12 @@ const haveSameJson = (one: AST, other: AST): boolean => {
 /** Returns the schema of a present value; undefined if the value must be encoded in one step. */
 export const presentOf = (ast: AST): AST | undefined => {
   const present = withoutDefault(ast) ?? withoutOptionalKey(ast)
-  if (present === undefined || isAmbiguous(ast) || someLinked(ast, encodesByChecks)) return undefined
+  if (present === undefined || needsOneStep(ast)) return undefined
   return haveSameJson(ast, present) ? present : undefined
+}
+
+/** Like `presentOf`, for the value in an `OptionFromNullOr` or one of its siblings. */
+export const presentSomeOf = (ast: AST): AST | undefined => {
+  const value = someOf(ast)
+  return value === undefined || needsOneStep(ast) ? undefined : value
 }

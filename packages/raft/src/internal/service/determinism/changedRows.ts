@@ -1,5 +1,5 @@
 /**
- * Reduces the maps under a decoding default to their changed rows.
+ * Reduces the maps under a decoding default, an encoded `Option` or an optional class to their changed rows.
  *
  * The rule checks a field with a default by encoding and decoding all of it. A stored row has passed that check, and
  * does not affect other rows, so the round trip of the reduced field has the same verdict.
@@ -11,9 +11,10 @@ import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { empty, fromIterable, SortedMap } from "../../sortedMap/sortedMap.ts"
 import { Table } from "../../sortedMap/table.ts"
 import { isSmall } from "../../sortedMap/validation.ts"
-import { withoutDefault } from "../codec/decodingDefault.ts"
+import { withoutDefault, withoutOptionalKey } from "../codec/decodingDefault.ts"
+import { someOf } from "../codec/encodedOption.ts"
 import { isPlainValue } from "../codec/plainData.ts"
-import { isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
+import { isObject, type Of, type Shape, shapeOf } from "../codec/schema/shape.ts"
 import { ValidMaps } from "../codec/validMaps.ts"
 import { newLeaves } from "./collectionDiff.ts"
 import { runsCode } from "./constructorCheck.ts"
@@ -33,10 +34,11 @@ export type Reduce = (before: unknown, after: unknown) => Reduced | undefined
 
 /** Returns undefined for a schema without a map that can be reduced. */
 export const make = (schema: SchemaAST.AST): Reduce | undefined => {
-  const ast = withoutDefault(schema) ?? schema
+  const ast = withoutDefault(schema) ?? withoutOptionalKey(schema) ?? schema
   // A check, such as a maximum size, needs all rows.
   if (ast.checks !== undefined) return undefined
-  const shape = shapeOf(ast)
+  const value = someOf(ast)
+  const shape: Shape = value === undefined ? shapeOf(ast) : { _tag: "Option", value }
   switch (shape._tag) {
     case "Collection":
       if (shape.kind === "HashMap") return isScalar(shape.key) ? ofHashMap : undefined

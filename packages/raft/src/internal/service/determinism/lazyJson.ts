@@ -6,7 +6,8 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { classCodecOf } from "../codec/classCodec.ts"
-import { presentOf } from "../codec/presentValue.ts"
+import { isEncodedOption, isNone } from "../codec/encodedOption.ts"
+import { presentOf, presentSomeOf } from "../codec/presentValue.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
 import { someLinked } from "../codec/schema/schemaAst.ts"
 import { canGrow, hasField, isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
@@ -58,7 +59,8 @@ const byParts = (ast: AST): Split | undefined => {
       return codec && ((value) => encode(codec.encode(value)))
     }
     case "Record": {
-      const encode = splitting(shape.value)
+      // A `None` may omit its key.
+      const encode = isEncodedOption(shape.value) ? undefined : splitting(shape.value)
       return encode && ((value) => Object.fromEntries(Object.entries(value).map(([key, each]) => [key, encode(each)])))
     }
     case "Array":
@@ -75,11 +77,16 @@ const byParts = (ast: AST): Split | undefined => {
       return (value) => members[shape.indexOf(value)]?.(value)
     }
     case "Opaque": {
+      const some = presentSomeOf(ast)
+      if (some !== undefined) return ofSome(encoder(some))
       const present = presentOf(ast)
       return present && splitting(present)
     }
   }
 }
+
+const ofSome = (encode: Encode): Split => (value) =>
+  Option.isOption(value) && Option.isSome(value) ? encode(value.value) : undefined
 
 const ofElements = (encode: Encode): Split => (value) => isCollection(value) ? new LazyArray(value, encode) : undefined
 
@@ -91,15 +98,23 @@ const ofCollection = ({ key, value }: Of<"Collection">): Split | undefined => {
 }
 
 const ofStruct = ({ fields }: Of<"Struct">): Split => {
-  const parts = fields.map(({ name, type }) => ({ name: String(name), encode: splitting(type) }))
+  const parts = fields.map((field) => ({
+    name: String(field.name),
+    encode: splitting(field.type),
+    // A `None` may omit its key, so it is encoded in a struct.
+    encodeNone: isEncodedOption(field.type) ? wholeEncoder(new SchemaAST.Objects([field], [])) : undefined
+  }))
   const small = fields.filter((_, index) => parts[index]?.encode === undefined)
   const encodeSmall = small.length === 0 ? undefined : wholeEncoder(new SchemaAST.Objects(small, []))
   return (value) => {
     const others = Object(encodeSmall?.(value))
     const json: Record<string, unknown> = {}
-    for (const { encode, name } of parts) {
+    for (const { encode, encodeNone, name } of parts) {
       if (Object.hasOwn(others, name)) setField(json, name, others[name])
-      else if (encode !== undefined && hasField(value, name)) setField(json, name, encode(Reflect.get(value, name)))
+      if (encode === undefined || !hasField(value, name)) continue
+      const field: unknown = Reflect.get(value, name)
+      if (encodeNone !== undefined && isNone(field)) Object.assign(json, encodeNone({ [name]: field }))
+      else setField(json, name, encode(field))
     }
     return json
   }

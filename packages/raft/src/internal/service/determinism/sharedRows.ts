@@ -9,6 +9,7 @@ import type * as SchemaAST from "effect/SchemaAST"
 import { isChecked } from "../../machine/replayTrace.ts"
 import { sharedRowsCapability } from "../../primitives/serviceCapabilities.ts"
 import { withoutDefault } from "../codec/decodingDefault.ts"
+import { isEncodedOption } from "../codec/encodedOption.ts"
 import { some, structOf } from "../codec/schema/schemaAst.ts"
 import { kindOf } from "../codec/schema/shape.ts"
 import { setField } from "../codec/strictJson.ts"
@@ -19,7 +20,7 @@ const hasMap = (ast: AST): boolean => some(ast, (each) => kindOf(each) === "Sort
 
 const mayBeCopied = (ast: AST): boolean =>
   kindOf(ast) === "SortedMap" ||
-  (hasMap(ast) && (ast._tag === "Union" || withoutDefault(ast) !== undefined))
+  (hasMap(ast) && (ast._tag === "Union" || isEncodedOption(ast) || withoutDefault(ast) !== undefined))
 
 /** Only a node that gains from the capability requests it, because room in the handshake is limited. */
 export const requestedBy = (

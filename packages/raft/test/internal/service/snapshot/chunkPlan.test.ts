@@ -41,12 +41,25 @@ const defaults = {
   withDecodingDefaultTypeKey: Rows.pipe(Schema.withDecodingDefaultTypeKey(Effect.succeed(few)))
 }
 
+const options = Object.entries({
+  OptionFromNullOr: Schema.OptionFromNullOr(Rows),
+  OptionFromUndefinedOr: Schema.OptionFromUndefinedOr(Rows),
+  OptionFromNullishOr: Schema.OptionFromNullishOr(Rows),
+  OptionFromOptionalKey: Schema.OptionFromOptionalKey(Rows),
+  OptionFromOptional: Schema.OptionFromOptional(Rows),
+  OptionFromOptionalNullOr: Schema.OptionFromOptionalNullOr(Rows)
+})
+
 const samples: ReadonlyArray<readonly [what: string, Codec, state: unknown]> = [
   ["a class", Shop, shop],
   ["a union of classes", Union([Schema.Null, Schema.TaggedStruct("Closed", {}), Shop]), shop],
   ["nested unions whose tags come last", tagLast(tagLast(Rows)), { value: { value: rows, kind: 2 }, kind: 2 }],
   ["an array in such a union", tagLast(Schema.Array(Shop)), { value: [shop], kind: 2 }],
   ["an Option", Schema.Option(Rows), Option.some(rows)],
+  ...options.map(([name, field]) =>
+    [name, Struct({ none: field, some: field }), { none: Option.none(), some: Option.some(rows) }] as const
+  ),
+  ["a record with checked keys", Schema.Record(Schema.NonEmptyString, Rows), { few, rows }],
   ["an optional class", Struct({ shop: Schema.optional(Schema.NullOr(Shop)) }), { shop }],
   ["a class with an optional key", Struct({ shop: Schema.optionalKey(Shop) }), { shop }],
   ...Object.entries(defaults).map(([name, field]) => [name, Struct({ rows: field }), { rows }] as const),
@@ -113,6 +126,19 @@ describe("a wrapped table", () => {
     assert.deepStrictEqual(restore(Schema.Option(Rows), `{"_tag":"None"}`), Option.none())
     assert.deepStrictEqual(restore(tagLast(Rows), `{"value":7,"kind":1}`), { value: 7, kind: 1 })
     assert.throws(() => restore(tagLast(Rows), `{"value":[],"kind":3}`), /kind/)
+  })
+
+  it("is restored as None from a null that could also mean undefined", () => {
+    const schema = Struct({ rows: Schema.optional(Schema.OptionFromNullOr(Rows)) })
+    assert.deepStrictEqual(restore(schema, `{"rows":null}`), { rows: Option.none() })
+  })
+
+  it("is restored under a record key that fails its check", () => {
+    const schema = Schema.Record(Schema.NonEmptyString, Rows)
+    for (const table of [few, rows]) {
+      const json = [...StreamingEncoder.write(ChunkPlan.make(schema.ast, "checked"), { "": table })].join("")
+      assert.strictEqual(Object(restore(schema, json))[""].size, table.size)
+    }
   })
 
   it("is rejected beside an unknown field, so that a rename loses no rows", () => {
