@@ -56,22 +56,6 @@ export class SortedMap<K extends Key, out V> extends Pipeable.Class
     if (#valid in map) map.#valid = Validation.isSmall(map) ? undefined : { root: map.root, parser }
   }
 
-  /**
-   * Replaces entries, including their keys, with what a schema has made of them.
-   *
-   * @internal
-   */
-  withCopies(entries: ReadonlyArray<readonly [K, V]>): SortedMap<K, V> {
-    let { root } = this
-    for (const [key, value] of entries) {
-      const updated = Btree.set(root, key, value)
-      // With the same value, `set` keeps the old key, which may be the handler's own array or -0.
-      const hasOldKey = updated === root && (typeof key === "object" || key === 0)
-      root = hasOldKey ? Btree.set(Btree.remove(root, key), key, value) : updated
-    }
-    return new SortedMap(root, this)
-  }
-
   get size(): number {
     return this.root.size
   }
@@ -115,6 +99,18 @@ export const fromIterable = <K extends Key, V>(entries: Iterable<readonly [K, V]
   return new SortedMap(root)
 }
 
+/** Replaces entries, including their keys, with what a schema has made of them. */
+export const withCopies = <K extends Key, V>(map: SortedMap<K, V>, entries: ReadonlyArray<readonly [K, V]>) => {
+  let { root } = map
+  for (const [key, value] of entries) {
+    const updated = Btree.set(root, key, value)
+    // With the same value, `set` keeps the old key, which may be the handler's own array or -0.
+    const hasOldKey = updated === root && (typeof key === "object" || key === 0)
+    root = hasOldKey ? Btree.set(Btree.remove(root, key), key, value) : updated
+  }
+  return new SortedMap(root, map)
+}
+
 /** With `{ prefix: [user], to: [time] }`, the time would be compared with the user, and select the wrong rows. */
 export const checkRange = ({ from, prefix, to }: Range): void => {
   for (const bound of [from, to]) {
@@ -145,14 +141,14 @@ export type Constraint = Schema.Codec<unknown, unknown>
 export const schema = <K extends KeySchema, V extends Constraint>(key: K, value: V) =>
   schemaOf<SortedMap<K["Type"], V["Type"]>, SortedMap<K["Encoded"], V["Encoded"]>, K, V>(key, value, {
     is: (input) => input instanceof SortedMap,
-    of: (map) => new SortedMap(map.root, map),
+    of: (map, copies = []) => withCopies(map, copies),
     annotations: { expected: "SortedMap" }
   })
 
 /** How a schema recognizes and creates a `SortedMap`, or its subclass `A`. */
 interface Class<A> {
   readonly is: (value: unknown) => value is SortedMap<Key, unknown>
-  readonly of: (map: SortedMap<Key, unknown>) => A
+  readonly of: (map: SortedMap<Key, unknown>, copies?: Validation.Entries) => A
   readonly annotations: Readonly<Record<string, unknown>>
 }
 
@@ -166,7 +162,7 @@ const parserOf = <A extends SortedMap<Key, unknown>>(key: KeySchema, value: Cons
     const parser = { key: key.ast, value: value.ast, options: JSON.stringify(options) }
     const entries = Validation.unparsed(map.root, SortedMap.validVersionOf(map), parser)
     const parsed = entries === undefined ? parseAll() : Effect.mapBothEager(parse(entries, options), {
-      onSuccess: (copies) => of(of(map).withCopies(copies)),
+      onSuccess: (copies) => of(map, copies),
       onFailure: (issue) => Validation.locate(issue, entries, map.root)
     })
     return Effect.mapEager(parsed, (valid) => {

@@ -10,7 +10,7 @@ import { withoutPauses } from "../primitives/withoutPauses.ts"
 import * as Btree from "./btree.ts"
 import * as BulkLoad from "./bulkLoad.ts"
 import { type Key, membershipOf } from "./keyOrder.ts"
-import { type Constraint, type KeySchema, schemaOf, SortedMap } from "./sortedMap.ts"
+import { type Constraint, type KeySchema, schemaOf, SortedMap, withCopies } from "./sortedMap.ts"
 import { build, type Index, move, type Position, positionsOf, type Tree } from "./tableIndex.ts"
 
 /** Removing one row costs about as much as copying this many. */
@@ -38,14 +38,19 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   }
 
   /**
-   * Returns a new table with the same rows, in constant time.
+   * Returns a new table with the same rows, apart from `copies`; see `withCopies`. It visits no other row.
    *
    * @internal
    */
-  static of<K extends Key, V, I, U>(map: SortedMap<K, V>, indexes: ReadonlyArray<Index>): Table<K, V, I, U> {
+  static of<K extends Key, V, I, U>(
+    map: SortedMap<K, V>,
+    indexes: ReadonlyArray<Index>,
+    copies: ReadonlyArray<readonly [K, V]> = []
+  ): Table<K, V, I, U> {
     // The private field of a table from another copy of this package is inaccessible.
     const isReusable = map instanceof Table && #indexed in map && map.indexes === indexes
-    return new Table(map.root, indexes, isReusable ? map.#indexed : undefined, map)
+    const { root } = copies.length === 0 ? map : withCopies(map, copies)
+    return new Table(root, indexes, isReusable ? map.#indexed && map.#indexedWith(copies) : undefined, map)
   }
 
   /** @internal */
@@ -64,12 +69,6 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   with(key: K, row: V): Table<K, V, I, U> {
     // The index functions run even before the first use, so that they throw at the same call on every member.
     return this.#update(Btree.set(this.root, key, row), key, this.indexes.map((index) => positionsOf(index, key, row)))
-  }
-
-  /** @internal */
-  override withCopies(entries: ReadonlyArray<readonly [K, V]>): Table<K, V, I, U> {
-    const { root } = super.withCopies(entries)
-    return new Table(root, this.indexes, this.#indexed && this.#indexedWith(entries), this)
   }
 
   /** A schema never fails because of an index function. If one throws, it throws again on the table's next use. */
@@ -142,6 +141,6 @@ export const schema = <K extends KeySchema, V extends Constraint, I, U>(
 ) =>
   schemaOf<Table<K["Type"], V["Type"], I, U>, Table<K["Encoded"], V["Encoded"], I, U>, K, V>(key, row, {
     is: (value) => value instanceof Table,
-    of: (map) => Table.of(map, indexes),
+    of: (map, copies) => Table.of(map, indexes, copies),
     annotations: { expected: "Table", [annotation]: indexes }
   })

@@ -8,9 +8,9 @@ import * as HashMap from "effect/HashMap"
 import * as SchemaAST from "effect/SchemaAST"
 import type { Key } from "../../sortedMap/keyOrder.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
-import { empty, fromIterable, SortedMap } from "../../sortedMap/sortedMap.ts"
+import { empty, fromIterable, SortedMap, withCopies } from "../../sortedMap/sortedMap.ts"
 import { Table } from "../../sortedMap/table.ts"
-import { isSmall } from "../../sortedMap/validation.ts"
+import { type Entries, isSmall } from "../../sortedMap/validation.ts"
 import { withoutDefault, withoutOptionalKey } from "../codec/decodingDefault.ts"
 import { someOf } from "../codec/encodedOption.ts"
 import { isPlainValue } from "../codec/plainData.ts"
@@ -80,7 +80,8 @@ type AnyMap = SortedMap<Key, unknown>
 
 const ofSortedMap = ({ indexes, key: keySchema }: Of<"Collection">, row: SchemaAST.AST): Reduce => {
   const validMaps = new ValidMaps(keySchema, row)
-  const of = (map: AnyMap): AnyMap => indexes === undefined ? new SortedMap(map.root, map) : Table.of(map, indexes)
+  const of = (map: AnyMap, copies: Entries = []): AnyMap =>
+    indexes === undefined ? withCopies(map, copies) : Table.of(map, indexes, copies)
   return (before, after) => {
     if (!(after instanceof SortedMap) || isSmall(after)) return undefined
     if (indexes !== undefined && !(after instanceof Table)) return undefined
@@ -89,7 +90,7 @@ const ofSortedMap = ({ indexes, key: keySchema }: Of<"Collection">, row: SchemaA
       rows: changed.length,
       value: of(fromIterable(changed.map(([, entry]) => entry))),
       complete: (restored, isValid) => {
-        const kept = of(after).withCopies(restored instanceof SortedMap ? [...restored] : [])
+        const kept = of(after, restored instanceof SortedMap ? [...restored] : [])
         // Otherwise a follower would index all rows in one step, for its first read as the leader.
         if (kept instanceof Table) kept.indexed()
         if (isValid) validMaps.advance(before, kept)
