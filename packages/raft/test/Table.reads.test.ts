@@ -1,7 +1,7 @@
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
 import { DateTime, Effect, Result, Schema } from "effect"
 import { type SortedMap, Table } from "effect-raft"
-import { machineOf } from "./fixtures/changingMachine.ts"
+import { machineOf } from "./fixtures/DeclaredStates.ts"
 import { SeededRandom } from "./fixtures/SeededRandom.ts"
 import * as Seeds from "./fixtures/Seeds.ts"
 

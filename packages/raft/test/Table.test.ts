@@ -1,7 +1,7 @@
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
 import { Effect, Equal, Hash, HashMap, Option, Result, Schema } from "effect"
 import { SortedMap, Table } from "effect-raft"
-import { machineOf } from "./fixtures/changingMachine.ts"
+import { machineOf } from "./fixtures/DeclaredStates.ts"
 import { SeededRandom } from "./fixtures/SeededRandom.ts"
 import * as Seeds from "./fixtures/Seeds.ts"
 
@@ -123,15 +123,15 @@ describe("an index function that throws", () => {
       const before = yield* machineOf(Schema.Struct({ tags: Tags }), { tags })
       const after = yield* machineOf(Schema.Struct({ tags: Strict }), { tags: Table.empty(Strict) })
       const defect = yield* Effect.catchDefect(after.restore(yield* before.snapshot), Effect.succeed)
-      assert.match(Object(defect).detail, /app\/Rows.*index byWidth threw.*No migration is needed/)
+      assert.match(Object(defect).detail, /test\/Shop.*index byWidth threw.*No migration is needed/)
     }))
 
   it.effect("fails the command that stores the row, even in a new table", () =>
     Effect.gen(function*() {
       const machine = yield* machineOf(Strict, Table.empty(Strict))
       const replies = [
-        ...yield* machine.run(Table.set("a", 1)),
-        ...yield* machine.run(() => Table.fromIterable(Strict, tags))
+        yield* machine.run(Table.set("a", 1)),
+        yield* machine.run(() => Table.fromIterable(Strict, tags))
       ]
       for (const reply of replies) assert.match(Object(reply).defect.message, /index byWidth threw/)
       assert.strictEqual(Table.size(yield* machine.current), 0)

@@ -2,7 +2,8 @@
 import { type Instant, toStored } from "./indexKey.ts"
 import { endOf, type Key, max, min } from "./keyOrder.ts"
 import { checkRange } from "./sortedMap.ts"
-import type { Bounds, Position } from "./tableIndex.ts"
+import type { Position } from "./tableIndex.ts"
+import type { Bounds } from "./walk.ts"
 
 export type Bound = ReadonlyArray<Key | Instant>
 

@@ -2,10 +2,10 @@
 import { countBefore, Leaf, leaves, type Node } from "./btree.ts"
 import { compare, type Key } from "./keyOrder.ts"
 
-/** `from` is inclusive, and `to` is exclusive. */
-interface Bounds {
-  readonly from: Key | undefined
-  readonly to: Key | undefined
+/** `from` is inclusive, and `to` is exclusive. The range is empty if they are inverted. */
+export interface Bounds<Bound = Key> {
+  readonly from: Bound
+  readonly to: Bound
   readonly isBackwards: boolean
 }
 
@@ -15,12 +15,12 @@ const beforeFirst = new Leaf<never, never>([], [])
 export class Walk<K extends Key, V> {
   leaf: Leaf<K, V> = beforeFirst
   at = 0
-  private readonly bounds: Bounds
+  private readonly bounds: Bounds<Key | undefined>
   /** Undefined once the range ends in the current leaf. */
   private rest: Iterator<Leaf<K, V>, void> | undefined
   private remaining = 0
 
-  constructor(root: Node<K, V>, bounds: Bounds) {
+  constructor(root: Node<K, V>, bounds: Bounds<Key | undefined>) {
     this.bounds = bounds
     this.rest = leaves(root, bounds.isBackwards ? bounds.to : bounds.from, bounds.isBackwards)
   }

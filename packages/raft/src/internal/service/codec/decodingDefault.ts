@@ -2,19 +2,19 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as SchemaAST from "effect/SchemaAST"
-import { tryOr } from "../resourceErrors.ts"
 import { classFieldsOf } from "./schema/schemaAst.ts"
+import { holdsUnread } from "./unreadValue.ts"
 
 /** Effect does not mark a default. Unlike other decoders, it returns even a value that throws on every access. */
 const isDefault = ({ transformation }: SchemaAST.Link): boolean => {
   if (transformation._tag !== "Transformation" || transformation.encode._tag !== "Passthrough") return false
   const { decode } = transformation
   if (decode._tag !== "TransformOptionalEffect") return false
-  const { proxy, revoke } = Proxy.revocable({}, {})
-  revoke()
-  // The cast is safe, because a decoder that fails or needs a service throws, and then counts as no default.
-  const decoded = () => Effect.runSync(decode.transform(Option.some(proxy), {}) as Effect.Effect<Option.Option<object>>)
-  return tryOr(() => Option.getOrUndefined(decoded()) === proxy, false)
+  return holdsUnread((value) => {
+    // The cast is safe, because a decoder that fails or needs a service throws, and then counts as no default.
+    const decoded = Effect.runSync(decode.transform(Option.some(value), {}) as Effect.Effect<Option.Option<object>>)
+    return Option.getOrUndefined(decoded) === value
+  })
 }
 
 const isPassthrough = ({ transformation }: SchemaAST.Link): boolean =>

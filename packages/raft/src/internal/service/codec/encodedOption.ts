@@ -2,8 +2,8 @@
 import * as Option from "effect/Option"
 import * as SchemaAST from "effect/SchemaAST"
 import type * as SchemaGetter from "effect/SchemaGetter"
-import { tryOr } from "../resourceErrors.ts"
 import { idOf, partsOf } from "./schema/schemaAst.ts"
+import { holdsUnread } from "./unreadValue.ts"
 
 type AST = SchemaAST.AST
 
@@ -19,12 +19,10 @@ const run = (getter: SchemaGetter.Getter<unknown, unknown, unknown>, input: unkn
 /** Effect does not mark these transformations. Unlike others, they pass on a value that throws on every access. */
 const onlyWraps = ({ transformation }: SchemaAST.Link): boolean => {
   if (transformation._tag !== "Transformation") return false
-  const { proxy, revoke } = Proxy.revocable({}, {})
-  revoke()
-  return tryOr(() => {
-    const some = run(transformation.decode, proxy)
-    return Option.isOption(some) && Option.getOrUndefined(some) === proxy && run(transformation.encode, some) === proxy
-  }, false)
+  return holdsUnread((value) => {
+    const some = run(transformation.decode, value)
+    return Option.isOption(some) && Option.getOrUndefined(some) === value && run(transformation.encode, some) === value
+  })
 }
 
 const withoutNullish = (ast: AST): AST => {
