@@ -2,10 +2,12 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
-import { isObject } from "../codec/schema/shape.ts"
+import { partsOf, some } from "../codec/schema/schemaAst.ts"
+import { isObject, kindOf } from "../codec/schema/shape.ts"
 import { mayDropParts } from "../codec/validMaps.ts"
 import * as ChangedRows from "./changedRows.ts"
 import * as RoundTripCheck from "./roundTripCheck.ts"
+import { encodesAbsence } from "./sharedRows.ts"
 import type { Findings } from "./stateRule.ts"
 import * as WholeCopies from "./wholeCopies.ts"
 
@@ -17,15 +19,20 @@ type AcceptField = (before: unknown, after: Fields, findings: Findings) => Field
 /** A change of this many rows is large by itself, so its size shows no hidden cost. */
 const bulkRows = 8
 
+const isCollectionOfTables = (ast: SchemaAST.AST): boolean =>
+  (ast._tag === "Objects" ? ast.indexSignatures.length > 0 : kindOf(ast) !== undefined) &&
+  partsOf(ast).some((part) => some(part, (each) => kindOf(each) === "SortedMap"))
+
 export const make = (signature: SchemaAST.PropertySignature): AcceptField => {
   const [name, { type }] = [String(signature.name), signature]
   const roundTrip = RoundTripCheck.make(new SchemaAST.Objects([signature], []))
   const reducible = ChangedRows.make(type)
   const reduce = reducible && !mayDropParts(type) ? reducible : undefined
   const noteEncoded = WholeCopies.ofEncoded(type, [name])
+  const cause = some(type, isCollectionOfTables) && encodesAbsence(type) ? "nested" : "encoded"
   const acceptWhole: AcceptField = (before, after, findings) => {
     const restored: Fields = Object(roundTrip(undefined, after, findings))
-    noteEncoded?.(before, restored[name], findings, reduce && findings.sharesRows !== true ? "unfinalized" : "encoded")
+    noteEncoded?.(before, restored[name], findings, reduce && findings.sharesRows !== true ? "unfinalized" : cause)
     return restored
   }
   if (reduce === undefined) return acceptWhole
@@ -38,7 +45,7 @@ export const make = (signature: SchemaAST.PropertySignature): AcceptField => {
     const reduced = reduce(canSkip(before, findings) ? before : undefined, after[name])
     if (reduced === undefined) return acceptWhole(before, after, findings)
     const restored: Fields = Object(roundTrip(undefined, { [name]: reduced.value }, findings))
-    if (reduced.rows < bulkRows) noteEncoded?.(before, restored[name], findings)
+    if (reduced.rows < bulkRows) noteEncoded?.(before, restored[name], findings, cause)
     const isValid = findings.invalid === undefined
     const kept = reduced.complete(restored[name], isValid)
     if (isValid && findings.isStrict === true && isObject(kept)) valid.add(kept)

@@ -8,7 +8,7 @@
 import type * as SchemaAST from "effect/SchemaAST"
 import { isChecked } from "../../machine/replayTrace.ts"
 import { sharedRowsCapability } from "../../primitives/serviceCapabilities.ts"
-import { withoutDefault } from "../codec/decodingDefault.ts"
+import { withoutDefault, withoutOptionalKey } from "../codec/decodingDefault.ts"
 import { isEncodedOption } from "../codec/encodedOption.ts"
 import { some, structOf } from "../codec/schema/schemaAst.ts"
 import { kindOf } from "../codec/schema/shape.ts"
@@ -18,9 +18,12 @@ type AST = SchemaAST.AST
 
 const hasMap = (ast: AST): boolean => some(ast, (each) => kindOf(each) === "SortedMap" || kindOf(each) === "HashMap")
 
+/** Whether a schema's encoding only decides what stands for an absent value. */
+export const encodesAbsence = (ast: AST): boolean =>
+  isEncodedOption(ast) || (withoutDefault(ast) ?? withoutOptionalKey(ast)) !== undefined
+
 const mayBeCopied = (ast: AST): boolean =>
-  kindOf(ast) === "SortedMap" ||
-  (hasMap(ast) && (ast._tag === "Union" || isEncodedOption(ast) || withoutDefault(ast) !== undefined))
+  kindOf(ast) === "SortedMap" || (hasMap(ast) && (ast._tag === "Union" || encodesAbsence(ast)))
 
 /** Only a node that gains from the capability requests it, because room in the handshake is limited. */
 export const requestedBy = (

@@ -31,7 +31,16 @@ export type Loss = typeof losses[number]
 /** A large value of which a change has visited every entry; see `wholeCopies.ts`. */
 export interface WholeCopy {
   readonly path: ReadonlyArray<string>
-  readonly cause: "array" | "flat" | "hashed" | "sorted" | "moved" | "encoded" | "constructor" | "unfinalized"
+  readonly cause:
+    | "array"
+    | "flat"
+    | "hashed"
+    | "sorted"
+    | "moved"
+    | "encoded"
+    | "nested"
+    | "constructor"
+    | "unfinalized"
 }
 
 export interface Findings {

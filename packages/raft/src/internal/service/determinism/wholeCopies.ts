@@ -24,6 +24,8 @@ const advice: Readonly<Record<WholeCopy["cause"], string>> = {
   moved: "It comes from another place in the state. Keep it under the same field name and schema",
   unfinalized: "Below feature level 3, a class, `make`, union or default copies it. Run `effect-raft finalize`",
   encoded: "Its schema can only encode it whole. Use a `Table`, outside transformations and untagged unions",
+  nested: "Under a decoding default or an optional value, a collection of tables is encoded whole. " +
+    "Use one `Table` with a compound key, such as `[tenant, id]`",
   constructor: "Its class has a constructor, initializer or private member. Move the collection out of that class"
 }
 

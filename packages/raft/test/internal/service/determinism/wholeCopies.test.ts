@@ -36,6 +36,17 @@ it.effect("warns once about a record", () => {
   return warns(/`state.rows`.*record/, declaration, Object.fromEntries(entries), (rows) => ({ ...rows, row }))
 })
 
+it.effect("advises one table instead of a record of them under a default", () => {
+  const declaration = declarationsOf(Schema.Record(Schema.String, Sorted), {}).withDecodingDefaultKey
+  const change = ({ a }: { a: typeof sorted }) => ({ a: SortedMap.set(a, "1", row) })
+  return warns(/`state.rows`.*Use one `Table`/, declaration, { a: sorted }, change)
+})
+
+it.effect("does not advise a finalized cluster to finalize for a HashMap in an optional class", () => {
+  const declaration = declarationsOf(Hashed, undefined)["a class with an optional key"]
+  return warns(/`state.inner`.*Use a `Table`/, declaration, hashed, (rows) => HashMap.set(rows, "1", row))
+})
+
 it.effect("warns once about a long array", () => {
   const numbers = Array.from({ length: 10_000 }, (_, n) => n)
   return warns(/`state.rows`.*array/, inStruct(Schema.Array(Schema.Int)), numbers, (rows) => [...rows, 1])
