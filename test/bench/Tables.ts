@@ -25,6 +25,7 @@ import { zones } from "./tables/zones.ts"
 
 /** The tables of `docs/performance.md`. */
 const forUsers = [
+  table,
   durable,
   reads,
   failover,
@@ -43,7 +44,7 @@ const forUsers = [
 ]
 
 /** The tables that locate a cost inside the library. */
-const forContributors = [engine, forwarding, dates, remoteCpu, http, bundleSize, growth, restart, table, tableRestart]
+const forContributors = [engine, forwarding, dates, remoteCpu, http, bundleSize, growth, restart, tableRestart]
 
 export const tables: ReadonlyArray<Table> = [...forUsers, ...forContributors]
 
