@@ -20,6 +20,7 @@ import * as Config from "effect/Config"
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
+import { distance } from "./internal/primitives/nearestName.ts"
 import * as SettingText from "./internal/primitives/settingText.ts"
 
 /**
@@ -174,20 +175,6 @@ const candidates = Effect.fnUntraced(function*(load: Load, prefix: Path) {
 
 /** The names that `check` ignores. For a service named `raft`, Kubernetes and Docker inject `RAFT_PORT` and others. */
 const platformSuffixes = ["SERVICE", "PORT", "NAME", "ENV"]
-
-/** The Levenshtein edit distance between two strings. */
-const distance = (left: string, right: string): number => {
-  let row = Array.from({ length: right.length + 1 }, (_, i) => i)
-  for (let i = 1; i <= left.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= right.length; j++) {
-      const change = (row[j - 1] ?? 0) + (left[i - 1] === right[j - 1] ? 0 : 1)
-      next.push(Math.min(change, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1))
-    }
-    row = next
-  }
-  return row[right.length] ?? 0
-}
 
 /** Whether `name` is probably a typo of `known`: at most one character in four differs. */
 const isMisspelt = (name: string, known: string): boolean =>

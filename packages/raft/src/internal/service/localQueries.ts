@@ -1,4 +1,5 @@
 /** In-process query requests from the client of a typed service to its state machine. */
+import * as Data from "effect/Data"
 
 /** A query with its payload. */
 export interface QueryRequest {
@@ -23,6 +24,12 @@ export const noResult: QueryResult = { revision: -1, value: undefined }
 
 export const isQueryRequest = (query: unknown): query is QueryRequest =>
   typeof query === "object" && query !== null && "tag" in query && typeof query.tag === "string" && "payload" in query
+
+/** A request for the whole state of a service. Its result is a `CurrentState`. */
+export class StateRead extends Data.Class<{ readonly id: string }> {}
+
+/** A service's state, and the applied index at which it was read. */
+export class CurrentState extends Data.Class<{ readonly value: unknown; readonly asOf: number }> {}
 
 /** Re-runs a query, unless `last` is still valid for the current state. Throws if the query throws. */
 export type Rerun = (request: QueryRequest, last: QueryResult) => QueryResult

@@ -65,6 +65,15 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
     return this.#indexed ?? withoutPauses(this.buildIndexes())
   }
 
+  /**
+   * Returns the tree of one index. If no handler has used the indexes yet, it builds a temporary tree in steps.
+   *
+   * @internal
+   */
+  *treeOf(index: Index): BulkLoad.Steps<Tree<K>> {
+    return this.#indexed?.find((each) => each.index === index)?.tree ?? (yield* build(index, this))
+  }
+
   /** @internal */
   with(key: K, row: V): Table<K, V, I, U> {
     // The index functions run even before the first use, so that they throw at the same call on every member.

@@ -17,6 +17,7 @@ import * as Text from "../../../shared/Text.ts"
 import type { Notes, Peer } from "../../../Transport.ts"
 import type { Alarm } from "../../alarms/alarms.ts"
 import type { ChangeOptions } from "../../driver/requests/adminRequests.ts"
+import type { Inspector } from "../../inspection/contract.ts"
 import type { BackupMade } from "../../lifecycle/adminActions.ts"
 import type { Finalize } from "../../lifecycle/finalization.ts"
 import type { PartSet } from "../../machine/partSet.ts"
@@ -26,6 +27,7 @@ import type { LeaderChange } from "../../observability/history/leaderHistory.ts"
 import type { Diagnostics } from "../../observability/status/diagnostics.ts"
 import type { Status } from "../../observability/status/status.ts"
 import * as Operations from "../protocol/operatorApi.ts"
+import * as InspectionRequests from "./inspectionRequests.ts"
 import * as RequestServer from "./operatorServer.ts"
 import * as PartRequests from "./partRequests.ts"
 
@@ -50,6 +52,7 @@ export interface NodeFunctions {
   readonly skipEntry: (index: Index, by: string) => Effect.Effect<void, NotLeader | Busy | Unknown | Fatal>
   readonly clearAlarms: (kind: string | undefined, by: string) => Effect.Effect<ReadonlyArray<Alarm>>
   readonly parts?: Pick<PartSet, "request"> | undefined
+  readonly inspector?: Inspector | undefined
   /** The transport's size limit for a response, if it has one. */
   readonly maxMessageBytes?: number | undefined
 }
@@ -73,6 +76,7 @@ const partHandlers = ({ maxMessageBytes = Number.POSITIVE_INFINITY, parts }: Nod
 export const serve = Effect.fnUntraced(function*(notes: Notes, node: NodeFunctions, allowsChanges: boolean) {
   yield* RequestServer.serve(notes, [
     ...yield* partHandlers(node),
+    ...yield* InspectionRequests.handlers(node.inspector, node.maxMessageBytes),
     RequestServer.handle(Operations.status, () => node.status),
     RequestServer.handle(Operations.peers, () => node.peers),
     RequestServer.handle(Operations.explain, ({ index }) => node.explain(index)),

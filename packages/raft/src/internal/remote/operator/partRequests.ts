@@ -1,174 +1,39 @@
-/**
- * Streams a response from a part (a component of the state machine) to an operator.
- *
- * The opening request has an idempotency key, so the part handles it once. The operator then reads numbered chunks, and
- * may repeat the last read. The node reads ahead of the operator by about one chunk.
- */
-import * as Cause from "effect/Cause"
+/** Passes an operator's request to a part (a component of the state machine), and streams the response back. */
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
-import * as FiberMap from "effect/FiberMap"
-import * as Latch from "effect/Latch"
-import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { PartError, Unknown, type Unreachable } from "../../../RaftError.ts"
+import { PartError, type Unknown, type Unreachable } from "../../../RaftError.ts"
 import type { PartSet } from "../../machine/partSet.ts"
-import { messageOf } from "../../primitives/defects.ts"
-import * as UniqueIds from "../../primitives/uniqueIds.ts"
 import * as Operations from "../protocol/operatorApi.ts"
 import type { Remote } from "./operatorClient.ts"
+import * as ResponseStreams from "./responseStreams.ts"
 
 /** The maximum number of open responses on a node. */
 export const maxOpen = 16
 
-/**
- * The interval between idle checks, in milliseconds. The node closes a response if the operator has not read from it
- * since the last check.
- */
-export const idleTimeout = 60_000
-
-/** A read returns an empty chunk after this many milliseconds, so that the operator does not time out. */
-const readTimeout = 200
-
-/** How long an operator waits for the node to close a response, in milliseconds. */
-const closeTimeout = 2000
-
-const maxChunkBytes = 256 * 1024
-
-/** The maximum length of an error message, in characters. */
-const maxMessageLength = 4096
-
-/** Buffers a part's response until the operator reads it. */
-class OpenResponse {
-  readonly #chunkBytes: number
-  readonly #buffered: Array<Uint8Array> = []
-  #bytes = 0
-  #end: Pick<Operations.PartChunk, "error" | "isLast"> | undefined
-  readonly #isReadable = Latch.makeUnsafe()
-  readonly #isWritable = Latch.makeUnsafe(true)
-  /** The number of the next chunk. `#previous` keeps the last chunk, in case the operator repeats a read. */
-  #next = 0
-  #previous: Operations.PartChunk | undefined
-  #wasRead = false
-
-  constructor(chunkBytes: number) {
-    this.#chunkBytes = chunkBytes
-  }
-
-  /** Consumes the part's stream. Completes once the operator has stopped reading. */
-  run(stream: Stream.Stream<Uint8Array, { readonly message: string }>): Effect.Effect<void> {
-    const consume = Effect.map(Effect.exit(Stream.runForEach(stream, (chunk) => this.#write(chunk))), (exit) => {
-      this.#end = { isLast: true, ...(Exit.isFailure(exit) && { error: describe(exit.cause) }) }
-      this.#isReadable.openUnsafe()
-    })
-    const idle = Effect.repeat(
-      Effect.delay(Effect.sync(() => this.#takeWasRead()), idleTimeout),
-      { while: (wasRead) => wasRead }
-    )
-    return Effect.asVoid(Effect.raceFirst(Effect.andThen(consume, Effect.never), idle))
-  }
-
-  /** Returns the chunk with this number, or undefined if it is no longer available. */
-  read(number: number): Effect.Effect<Operations.PartChunk | undefined> {
-    this.#wasRead = true
-    const ready = number === this.#next ? Effect.timeoutOption(this.#isReadable.await, readTimeout) : Effect.void
-    return Effect.map(ready, () => {
-      if (number === this.#next) [this.#next, this.#previous] = [number + 1, this.#take()]
-      return number === this.#next - 1 ? this.#previous : undefined
-    })
-  }
-
-  #takeWasRead(): boolean {
-    const wasRead = this.#wasRead
-    this.#wasRead = false
-    return wasRead
-  }
-
-  #write(chunk: Uint8Array): Effect.Effect<void> {
-    if (chunk.length === 0) return Effect.void
-    this.#buffered.push(chunk)
-    this.#bytes += chunk.length
-    if (this.#bytes >= this.#chunkBytes) this.#isWritable.closeUnsafe()
-    this.#isReadable.openUnsafe()
-    return this.#isWritable.await
-  }
-
-  #take(): Operations.PartChunk {
-    const bytes = new Uint8Array(Math.min(this.#bytes, this.#chunkBytes))
-    let offset = 0
-    const rest = this.#buffered.splice(0).flatMap((chunk) => {
-      const taken = chunk.subarray(0, bytes.length - offset)
-      bytes.set(taken, offset)
-      offset += taken.length
-      return taken.length < chunk.length ? [chunk.subarray(taken.length)] : []
-    })
-    this.#buffered.push(...rest)
-    this.#bytes -= bytes.length
-    const chunk = { bytes, isLast: false, ...(this.#bytes === 0 && this.#end) }
-    if (this.#bytes === 0 && this.#end === undefined) this.#isReadable.closeUnsafe()
-    if (this.#bytes < this.#chunkBytes) this.#isWritable.openUnsafe()
-    return chunk
-  }
-}
-
-const describe = (cause: Cause.Cause<{ readonly message: string }>): string =>
-  Option.match(Cause.findErrorOption(cause), {
-    onNone: () => messageOf(Cause.squash(cause)),
-    onSome: ({ message }) => message
-  }).slice(0, maxMessageLength)
-
-/** Creates the handlers on a node. `maxBytes` is the size limit of a message, which carries a chunk as base64. */
+/** Creates the handlers on a node. `maxBytes` is the size limit of a message. */
 export const make = Effect.fnUntraced(function*(parts: Pick<PartSet, "request"> | undefined, maxBytes: number) {
-  const fibers = yield* FiberMap.make<number>()
-  const responses = new Map<number, OpenResponse>()
-  const chunkBytes = Math.min(maxChunkBytes, Math.floor(maxBytes / 2))
+  const responses = yield* ResponseStreams.make(maxOpen, maxBytes)
   return {
+    ...responses,
     open: Effect.fnUntraced(function*(part: string, request: Schema.Json, by: string) {
       if (parts === undefined) return yield* new PartError({ part, detail: `this node does not run ${part}` })
-      const id = yield* UniqueIds.generateNumber(`a request to ${part}`)
-      if (responses.size >= maxOpen) {
-        return yield* new PartError({ part, detail: `this node already has ${maxOpen} open requests; try again later` })
-      }
-      const response = new OpenResponse(chunkBytes)
-      responses.set(id, response)
-      const run = response.run(Stream.suspend(() => parts.request(part, request, by)))
-      yield* FiberMap.run(fibers, id, Effect.ensuring(run, Effect.sync(() => responses.delete(id))))
-      return id
-    }),
-    read: (id: number, number: number) => responses.get(id)?.read(number) ?? Effect.undefined,
-    close: (id: number) => Effect.andThen(Effect.sync(() => responses.delete(id)), FiberMap.remove(fibers, id))
+      const id = yield* responses.open(`a request to ${part}`, Stream.suspend(() => parts.request(part, request, by)))
+      if (id !== undefined) return id
+      return yield* new PartError({ part, detail: `this node already has ${maxOpen} open requests; try again later` })
+    })
   }
 })
-
-const cutOff = (part: string) =>
-  `the response of ${part} ended early, because the node restarted, became unreachable or closed it as idle`
 
 /** Sends a request from an operator, and streams the response. */
 export const send = (
   remote: Pick<Remote, "ask" | "run">,
   payload: Operations.PartRequest
-): Stream.Stream<Uint8Array, PartError | Unknown | Unreachable> => {
-  const { part } = payload
-  const lost = new Unknown({ position: undefined, reason: cutOff(part) })
-  const opened = Effect.acquireRelease(
-    remote.run(Operations.openPartRequest, payload),
-    // Close the response even after an interruption, to stop the part's work.
-    (id) => Effect.ignore(Effect.timeoutOption(remote.ask(Operations.closePartRequest, { id }), closeTimeout)),
-    { interruptible: true }
-  )
-  const chunksOf = (id: number) =>
-    Stream.paginate(0, (number) =>
-      Effect.flatMap(
-        Effect.mapError(remote.ask(Operations.readPartResponse, { id, number }), () => lost),
-        (chunk) =>
-          chunk === undefined
-            ? Effect.fail(lost)
-            : Effect.succeed([[chunk], chunk.isLast ? Option.none() : Option.some(number + 1)] as const)
-      ))
-  return Stream.flatMap(Stream.unwrap(Effect.map(opened, chunksOf)), ({ bytes, error }) =>
-    Stream.concat(
-      bytes.length === 0 ? Stream.empty : Stream.make(bytes),
-      error === undefined ? Stream.empty : Stream.fail(new PartError({ part, detail: error }))
-    ))
-}
+): Stream.Stream<Uint8Array, PartError | Unknown | Unreachable> =>
+  ResponseStreams.receive(remote, {
+    name: `the response of ${payload.part}`,
+    open: Effect.map(remote.run(Operations.openPartRequest, payload), (id) => ({ id })),
+    read: Operations.readPartResponse,
+    close: Operations.closePartRequest,
+    toError: (detail) => new PartError({ part: payload.part, detail })
+  }).pipe(Effect.map(({ bytes }) => bytes), Stream.unwrap)

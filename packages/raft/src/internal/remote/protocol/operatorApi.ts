@@ -17,6 +17,7 @@ import {
 } from "../../../RaftError.ts"
 import type { Peer } from "../../../Transport.ts"
 import * as Alarms from "../../alarms/alarms.ts"
+import { ExportRequest, InspectionError, ServiceInfo, StateRequest, StateView } from "../../inspection/contract.ts"
 import type { ChunkRequest, ExportedChunk } from "../../machine/snapshotExport.ts"
 import * as EventHistory from "../../observability/history/eventHistory.ts"
 import type { LeaderChange } from "../../observability/history/leaderHistory.ts"
@@ -27,7 +28,7 @@ import * as Base64 from "../../primitives/base64.ts"
 /** A node operation, with the schemas of its payload, result and errors. */
 export interface Operation<P, A, E> {
   readonly name: string
-  /** Whether the operation changes the node or the cluster. */
+  /** Whether the operation is treated as a change: it needs `allowsRemoteChanges`, runs once, and may take long. */
   readonly changes: boolean
   readonly payload: Schema.Codec<P, unknown>
   readonly success: Schema.Codec<A, unknown>
@@ -295,6 +296,26 @@ export const closePartRequest = operation(
   Schema.Void,
   Schema.Never
 )
+
+export const services = operation("services", false, nothing, Schema.Array(ServiceInfo), InspectionError)
+
+export const state = operation("state", true, StateRequest, StateView, InspectionError)
+
+export const openExport = operation(
+  "openExport",
+  true,
+  ExportRequest,
+  Schema.Struct({ id: Schema.Natural, asOf: Schema.Natural, rows: Schema.Natural }),
+  InspectionError
+)
+
+export const readExport: typeof readPartResponse = {
+  ...readPartResponse,
+  name: "readExport",
+  attachment: { get: (chunk) => chunk?.bytes ?? new Uint8Array(), set: (chunk, bytes) => chunk && { ...chunk, bytes } }
+}
+
+export const closeExport: typeof closePartRequest = { ...closePartRequest, name: "closeExport" }
 
 export const forceMembership = operation<Forced, number, typeof ChangeError.Type>(
   "forceMembership",

@@ -26,7 +26,8 @@ const withoutUndefined = (ast: SchemaAST.AST): SchemaAST.AST => {
   return first !== undefined && second?._tag === "Undefined" && third === undefined ? first : ast
 }
 
-const changed = (ast: SchemaAST.AST, fields: object): SchemaAST.AST =>
+/** Copies a schema, and replaces these of its fields. */
+export const changed = (ast: SchemaAST.AST, fields: object): SchemaAST.AST =>
   Object.assign(Object.create(Object.getPrototypeOf(ast)), ast, fields)
 
 /** Returns the schema to which a decoding default was added; undefined if there is no default. */

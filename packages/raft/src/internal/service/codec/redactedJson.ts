@@ -1,0 +1,79 @@
+/**
+ * Hides `Redacted` values in the JSON that operators see. A schema encodes the contents of such a value, and its JSON
+ * does not show where they are. So the schema is rewritten before it encodes anything.
+ */
+import { memoize } from "effect/Function"
+import * as Redacted from "effect/Redacted"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import * as SchemaGetter from "effect/SchemaGetter"
+import { changed, withoutDefault } from "./decodingDefault.ts"
+import { someOf } from "./encodedOption.ts"
+import { classFieldsOf, idOf, partsOf, someLinked } from "./schema/schemaAst.ts"
+import { lossless } from "./uncheckedCodec.ts"
+
+type AST = SchemaAST.AST
+
+const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
+
+const isRedacted = (ast: AST): boolean => idOf(ast) === "effect/schema/Redacted"
+
+const hasRedacted = (ast: AST): boolean => someLinked(Schema.toCodecJson(schemaOf(ast)).ast, isRedacted)
+
+/** Only the last step of encoding replaces the value, so that the secrets in a set remain distinct elements. */
+const placeholderFor = (ast: AST): AST => {
+  const is = isRedacted(ast) ? Redacted.isRedacted : Schema.is(schemaOf(ast))
+  const placeholder = Schema.declare((value): value is unknown => is(value), {
+    toCodecJson: () =>
+      Schema.link<unknown>()(Schema.String, {
+        // An operator may look up a row whose key is a secret.
+        decode: SchemaGetter.transform((text) => Redacted.make(text)),
+        encode: SchemaGetter.transform(() => "<redacted>")
+      })
+  })
+  return changed(placeholder.ast, { context: ast.context })
+}
+
+const hiddenPartsOf = (ast: AST): object => {
+  switch (ast._tag) {
+    case "Objects":
+      return {
+        propertySignatures: ast.propertySignatures.map(({ name, type }) =>
+          new SchemaAST.PropertySignature(name, hiding(type))
+        ),
+        indexSignatures: ast.indexSignatures.map(({ parameter, type }) =>
+          new SchemaAST.IndexSignature(parameter, hiding(type))
+        )
+      }
+    case "Arrays":
+      return { elements: ast.elements.map(hiding), rest: ast.rest.map(hiding) }
+    case "Union":
+      return { types: ast.types.map(hiding) }
+    case "Suspend":
+      return { thunk: () => hiding(ast.thunk()) }
+    default:
+      return { typeParameters: partsOf(ast).map(hiding) }
+  }
+}
+
+/**
+ * Returns a schema that encodes each `Redacted` as `"<redacted>"`. A custom transformation could put the secret
+ * anywhere, so it is skipped, and the JSON has the decoded form. A custom type that contains a secret is hidden whole.
+ */
+export const hiding: (ast: AST) => AST = memoize((ast: AST): AST => {
+  if (!hasRedacted(ast)) return ast
+  const inner = classFieldsOf(ast) ?? withoutDefault(ast)
+  if (inner !== undefined) return changed(hiding(inner), { context: ast.context })
+  const some = someOf(ast)
+  if (some !== undefined) {
+    const encoding = ast.encoding?.map(({ to, transformation }) => new SchemaAST.Link(hiding(to), transformation))
+    return changed(ast, { encoding, typeParameters: [SchemaAST.toType(hiding(some))] })
+  }
+  if (isRedacted(ast) || !partsOf(ast).some(hasRedacted)) return placeholderFor(ast)
+  return changed(ast, { ...hiddenPartsOf(ast), encoding: undefined, checks: undefined, encodingChecks: undefined })
+})
+
+const codecOf = memoize((ast: AST) => lossless(schemaOf(hiding(ast))))
+
+/** Encodes a decoded value as a JSON value, with its `Redacted` values hidden. Throws if it does not fit the schema. */
+export const encode = (schema: { readonly ast: AST }, value: unknown): unknown => codecOf(schema.ast).encode(value)
