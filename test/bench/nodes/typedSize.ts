@@ -2,13 +2,15 @@
  * A sole node with many records, or one that waits to be added to it. It prints the cost of its start, and of each
  * operation that stdin names.
  *
- *     node --expose-gc typedSize.ts <id> <directory> <port,port> <container> <records>
+ *     node --expose-gc typedSize.ts <id> <directory> <port,port> <container> <records> <CLI script>
  */
 import { RaftNode } from "@effect-raft/node"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect, Random, Schedule, Stream } from "effect"
 import { Raft } from "effect-raft"
+import { execFile } from "node:child_process"
 import { createInterface } from "node:readline"
+import { promisify } from "node:util"
 import * as Profile from "../Profile.ts"
 import * as Member from "./member.ts"
 import * as Users from "./Users.ts"
@@ -56,7 +58,7 @@ const makeMeter = () => {
   return { reset, print }
 }
 
-const [nodeArgs, [container = "", count]] = Member.parseArguments()
+const [nodeArgs, [container = "", count, cli = ""]] = Member.parseArguments()
 const { listen, members } = Member.addresses(nodeArgs)
 const { client, layer } = Users.storedIn(container)
 const [records, meter] = [Number(count), makeMeter()]
@@ -74,6 +76,14 @@ const stop = Effect.suspend(() => {
   process.once("exit", (code) => code === 0 && meter.print({}))
   process.kill(process.pid, "SIGTERM")
   return Effect.never
+})
+
+/** Runs `effect-raft export` against this node. */
+const exportState = Effect.promise(async () => {
+  const connection = ["--nodes", listen, "--cluster", Member.cluster]
+  const args = [cli, "export", "bench/Users", `${nodeArgs.directory}.jsonl`, "--json", ...connection]
+  const { stdout } = await promisify(execFile)(process.execPath, args)
+  if (JSON.parse(stdout).rows < records) throw new Error(`the export lacks records: ${stdout}`)
 })
 
 const program = Effect.gen(function*() {
@@ -94,6 +104,7 @@ const program = Effect.gen(function*() {
     snapshot: Effect.orDie(Effect.retry(raft.snapshot, patiently)),
     add: Effect.orDie(Effect.forEach(members.slice(1), (member) => Effect.retry(raft.addVoter(member), patiently))),
     settle: Effect.andThen(Effect.sync(() => gc?.()), Effect.repeat(isBusy, { while: (is) => is, times: 240 })),
+    export: exportState,
     stop
   }
   meter.print({ records: yield* size })

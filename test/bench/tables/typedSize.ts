@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { freePorts } from "../../fixtures/freePorts.ts"
+import * as Checkout from "../Checkout.ts"
 import type { Cost } from "../nodes/typedSize.ts"
 import * as Program from "../Program.ts"
 import * as Readiness from "../Readiness.ts"
@@ -111,11 +112,13 @@ const measureIndexes: typeof measureNodes = async (commandOf, _, records, option
   })
   return withNode(commandOf("1"), records, options, async (start, run) => {
     await run("settle")
+    const exported = figuresOf("export", await run("export"))
+    await run("settle")
     const half = stallOf("half expire together", await run("expireHalf"))
     await run("fill")
     await run("settle")
     const all = stallOf("all expire together", await run("expireAll"))
-    return [...command, ...figuresOf("restart from a snapshot", start), half, all]
+    return [...command, ...figuresOf("restart from a snapshot", start), ...exported, half, all]
   })
 }
 
@@ -126,8 +129,8 @@ const subjectOf = (name: string, container: string, state: string, measure: type
   measure: atEachSize(async (records, options) => {
     const ports = await Effect.runPromise(freePorts(2))
     const [script, folder] = [join(options.nodes, "typedSize.ts"), mkdtempSync(join(tmpdir(), "effect-raft-bench-"))]
-    const commandOf = (id: string) =>
-      Program.node(script, [id, join(folder, id), ports.join(), container, String(records)], ["--expose-gc"])
+    const args = [ports.join(), container, String(records), Checkout.cliOf(options.nodes)]
+    const commandOf = (id: string) => Program.node(script, [id, join(folder, id), ...args], ["--expose-gc"])
     try {
       return await measure(commandOf, ports[1] ?? 0, records, options)
     } finally {
@@ -155,7 +158,9 @@ export const typedSize: Table = {
     + "callers in the node's process. The clean stop directly follows the last command, and saves a checkpoint. A restart "
     + "and a new member are measured in their own process, from its start to its first query. A stall is the main "
     + "thread's CPU time between two timers that are 10 ms apart, and includes garbage collection. With indexes, a "
-    + "command changes the record's key in one of the two, and a single command removes all expired records.",
+    + "command changes the record's key in one of the two, and a single command removes all expired records. An "
+    + "export is a whole run of `effect-raft export`, with the CPU time and the stall of the node. It includes the "
+    + "handwritten indexes, because they are part of the state.",
   rounds: { full: 3, quick: 1 },
   isBundled: true,
   flags: { records: "100000,1000000" },

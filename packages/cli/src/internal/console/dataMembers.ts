@@ -1,4 +1,4 @@
-/** Finds the members that have a database, for the commands that use `@effect-raft/sql/SqlOperator`. */
+/** Finds the members that have data, for the commands that read a database or a service. */
 import type * as SqlOperator from "@effect-raft/sql/SqlOperator"
 import * as Effect from "effect/Effect"
 import type { Cluster } from "../connection/connect.ts"
@@ -40,7 +40,7 @@ export const find = Effect.fnUntraced(function*(cluster: Cluster, only?: string)
   return yield* nothingChanged(
     only === undefined
       ? `${status.id} has not joined a cluster yet`
-      : `${only} is not a member with a database. Use one of: ${all.join(", ")}`
+      : `${only} is not a member with data. Use one of: ${all.join(", ")}`
   )
 })
 

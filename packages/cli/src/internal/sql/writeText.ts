@@ -1,15 +1,12 @@
 /** Formats logged writes. SQL and parameters are user-supplied, so terminal control characters in them are escaped. */
 import type { Write } from "@effect-raft/sql/PointInTime"
-import { escaped, oneLine } from "../terminal/escape.ts"
+import { escaped, oneLine, shortened } from "../terminal/escape.ts"
 
 type Statement = Write["statements"][number]
 type Value = Statement["params"][number]
 
 /** The display limits: characters per statement, characters per value, values per statement, statements per entry. */
 const limits = { sql: 300, value: 40, values: 10, statements: 10 }
-
-const shortened = (text: string, length: number): string =>
-  text.length > length ? `${text.slice(0, length).toWellFormed()}…` : text
 
 const literalOf = (value: Value): string => {
   if (typeof value === "string") return `'${shortened(value, limits.value).replaceAll("'", "''")}'`

@@ -13,3 +13,7 @@ export const escapedLines = (text: string): string =>
 
 /** Replaces each run of whitespace with a space. */
 export const oneLine = (text: string): string => text.replaceAll(/[ \t\r\n]+/g, " ")
+
+/** Cuts a text after `length` characters, and marks the cut. */
+export const shortened = (text: string, length: number): string =>
+  text.length > length ? `${text.slice(0, length).toWellFormed()}…` : text

@@ -6,9 +6,10 @@
 import type { BackupError } from "@effect-raft/storage/Backup"
 import type { NotAStorage } from "@effect-raft/storage/Inspection"
 import type { RestorationError } from "@effect-raft/storage/Restoration"
-import type { Failed, StorageError } from "effect-raft/Storage"
+import type { StorageError } from "effect-raft/Storage"
 import type { CliError } from "effect/cli/CliError"
 import * as Data from "effect/Data"
+import { describeErrno } from "./errno.ts"
 
 /**
  * A CLI error with an exit code. `sentence` is the message, and is omitted if it has already been printed.
@@ -76,23 +77,8 @@ const ofStorage = ({ reason }: StorageError): Explanation => {
     return { code: 2, sentence: `Nothing was changed: ${reason.path} is in use. Stop the node that is using it first` }
   }
   if (reason._tag !== "Failed") return { code: reason._tag === "Corrupt" ? 1 : 2, sentence: reason.message }
-  const description = errnoMessages.get(codeOf(reason))
+  const description = describeErrno(reason.cause)
   return description === undefined
     ? { code: 1, sentence: reason.message }
     : { code: 2, sentence: `Cannot access ${reason.path}: ${description}` }
 }
-
-/** Operating system errors that the user can fix. */
-const errnoMessages: ReadonlyMap<unknown, string> = new Map([
-  ["ENOENT", "no such file or directory"],
-  ["ENOTDIR", "not a directory"],
-  ["EISDIR", "is a directory"],
-  ["ESPIPE", "is a pipe. Save its contents to a file first"],
-  ["EACCES", "permission denied"],
-  ["EPERM", "operation not permitted"],
-  ["EROFS", "read-only file system"],
-  ["ENOSPC", "no space left on device"]
-])
-
-const codeOf = ({ cause }: Failed): unknown =>
-  typeof cause === "object" && cause !== null && "code" in cause ? cause.code : undefined

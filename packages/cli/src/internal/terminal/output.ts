@@ -2,6 +2,7 @@
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import { toggle } from "../flags/toggle.ts"
+import { escapedLines } from "./escape.ts"
 
 /** The `--json` flag. */
 export const flag = toggle("json", "Print the result as JSON")
@@ -24,4 +25,4 @@ export const complain = (text: string): Effect.Effect<void> => Console.error(wit
 
 /** Prints the result: `value` as JSON if `json` is set, otherwise `text`. */
 export const print = (json: boolean, text: string, value: object): Effect.Effect<void> =>
-  json ? Console.log(JSON.stringify(value, undefined, 2)) : say(text)
+  json ? Console.log(escapedLines(JSON.stringify(value, undefined, 2))) : say(text)

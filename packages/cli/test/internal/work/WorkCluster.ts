@@ -20,13 +20,14 @@ export const make = Effect.fnUntraced(function*<S>(node: Node<S>) {
   const [n1, n2, n3] = yield* Effect.all([start("n1"), start("n2"), start("n3")], { concurrency: 3 })
   const cli = (command: string, ...args: ReadonlyArray<string>) =>
     runOver(transport, command, "--nodes", "n1=n1:1,n2=n2:1,n3=n3:1", ...args)
-  return { n1, n2, n3, cli }
+  return { n1, n2, n3, cli, transport }
 })
 
 export type Cli = Effect.Success<ReturnType<typeof make>>["cli"]
 
+/** Runs a test in real time, which a command needs if it writes a file between requests. */
+export const runLive = <A, E>(test: Effect.Effect<A, E, MemoryNetwork.MemoryNetwork | Scope.Scope>) =>
+  Effect.provide(Effect.scoped(test), [MemoryNetwork.layer(), Logger.layer([])])
+
 /** Runs a test in virtual time. */
-export const run = <A, E>(test: Effect.Effect<A, E, MemoryNetwork.MemoryNetwork | Scope.Scope>) =>
-  Effect.provide(Effect.scoped(test), [MemoryNetwork.layer(), Logger.layer([])]).pipe(
-    Effect.provide(RunningClock.layer)
-  )
+export const run: typeof runLive = (test) => Effect.provide(runLive(test), RunningClock.layer)

@@ -1,8 +1,9 @@
-/** `work` and `retry` against members of a release. 0.6.0 cannot list its cron jobs. */
+/** `work`, `retry` and the inspection commands against members of a release. 0.6.0 cannot list its cron jobs. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
-import { importProgram, partnersSince } from "../../../../../test/released/Release.ts"
+import { importProgram, partnersSince, releasesSince } from "../../../../../test/released/Release.ts"
+import { temporary } from "../../Directory.ts"
 import * as WorkCluster from "./WorkCluster.ts"
 import * as Current from "./WorkMember.ts"
 
@@ -27,6 +28,22 @@ describe.each(partnersSince("0.6.0"))("beside %s", async (release) => {
         assert.strictEqual((yield* cli("retry", "report", "1970-01-01T04:00:00.000Z")).code, 2)
         assert.strictEqual((yield* cli("retry", "mail", "mail-1")).code, 0)
         assert.strictEqual(yield* Effect.timeout(Effect.provide(Released.take, n1.services), "1 second"), "hello")
+      }))
+  )
+
+  it.effect.runIf(!releasesSince("0.9.0").includes(release))(
+    "inspection skips a member that is too old, or says so",
+    () =>
+      WorkCluster.run(Effect.gen(function*() {
+        const { cli } = yield* WorkCluster.make((options) => (options.id === "n3" ? Current : Released).node(options))
+        yield* Effect.sleep("5 seconds")
+        const { services: [{ id }] } = JSON.parse((yield* cli("services", "--json")).out)
+        const file = join(yield* temporary, "state.jsonl")
+        for (const [command, ...args] of [["services"], ["state", id], ["export", id, file]] as const) {
+          const { code, err } = yield* cli(command, ...args, "--from", "n1")
+          assert.match(err, /n1 +it is too old.* 0\.9\.0 or later/)
+          assert.strictEqual(code, 2)
+        }
       }))
   )
 })
