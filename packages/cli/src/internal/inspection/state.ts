@@ -98,7 +98,7 @@ export const command = Command.make(
     yield* Output.print(input.json, StateText.print(view) + next, Struct.omit(view, ["_tag"]))
   }))
 ).pipe(
-  Command.withShortDescription("Show a field, a row or a page of a service's state"),
+  Command.withShortDescription("Show the fields and rows of a service's state"),
   Command.withDescription(
     "Shows a collection one page at a time, and any other value whole. The result includes every write acknowledged "
       + `before the command started. ${Parameters.exitCodes}`
