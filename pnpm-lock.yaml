@@ -129,6 +129,25 @@ importers:
         specifier: workspace:^
         version: link:../../packages/stores
 
+  examples/auctions:
+    dependencies:
+      '@effect-raft/node':
+        specifier: workspace:^
+        version: link:../../packages/node
+      '@effect/platform-node':
+        specifier: 4.2.1
+        version: 4.2.1(effect@4.2.1)(redis@6.3.1(@opentelemetry/api@1.10.0))
+      effect:
+        specifier: 4.2.1
+        version: 4.2.1
+      effect-raft:
+        specifier: workspace:^
+        version: link:../../packages/raft
+    devDependencies:
+      '@effect-raft/cli':
+        specifier: workspace:^
+        version: link:../../packages/cli
+
   examples/audit:
     dependencies:
       effect:

@@ -1,0 +1,21 @@
+/** Posts the events to a webhook: in batches, in order, and at least once. One node at a time does this work. */
+import { Array, Config, Effect, Layer, Schema } from "effect"
+import { Outbox, Replicated } from "effect-raft"
+import { HttpClient, HttpClientRequest } from "effect/http"
+import { AuctionEvent } from "./Model.ts"
+import { Auctions } from "./service/Auctions.ts"
+
+const withEvents = HttpClientRequest.schemaBodyJson(Schema.Array(AuctionEvent))
+
+export const layer = Layer.unwrap(Effect.gen(function*() {
+  const url = yield* Config.URL("WEBHOOK_URL")
+  const client = (yield* HttpClient.HttpClient).pipe(HttpClient.filterStatusOk, HttpClient.withScope)
+  const auctions = yield* Auctions
+  return Outbox.make({
+    name: "webhook",
+    next: Replicated.watch(Auctions, "Undelivered"),
+    execute: (events) => Effect.flatMap(withEvents(HttpClientRequest.post(url), events), client.execute),
+    done: (events) => auctions.MarkDelivered({ id: Array.lastNonEmpty(events).id }),
+    timeout: "10 seconds"
+  })
+}))

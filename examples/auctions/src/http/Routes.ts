@@ -1,0 +1,74 @@
+/** Implements the HTTP API, the feed's page and a readiness probe. Every node serves every request. */
+import { Array, Effect, Layer, Option, Predicate, Stream } from "effect"
+import { Raft, Replicated } from "effect-raft"
+import { HttpRouter, HttpServerResponse } from "effect/http"
+import { HttpApiBuilder } from "effect/http-api"
+import { hash } from "node:crypto"
+import { join } from "node:path"
+import { Auctions } from "../service/Auctions.ts"
+import { Api, type KeyHeader } from "./Api.ts"
+import { Stopping } from "./Server.ts"
+
+/** Hashes the decoded request, so that the spacing and the field order of its JSON do not matter. */
+const requestOf = (headers: typeof KeyHeader.Type, ...content: ReadonlyArray<unknown>) => ({
+  key: headers["idempotency-key"],
+  fingerprint: hash("sha256", JSON.stringify(content), "base64url")
+})
+
+/** Waits for the next batch only when the consumer has taken the last one, so a slow browser needs no buffer. */
+const eventsAfter = (start: number) =>
+  Stream.paginate(start, (id) =>
+    Replicated.watch(Auctions, "EventsAfter", { id }, { maxAge: "10 seconds" }).pipe(
+      Stream.filter(Predicate.isNotNull),
+      Stream.take(1),
+      Stream.flattenIterable,
+      Stream.runCollect,
+      Effect.map((events) => [events, Option.map(Array.last(events), (last) => last.id)] as const)
+    ))
+
+export const handlers = HttpApiBuilder.group(
+  Api,
+  "auctions",
+  Effect.fn(function*(group) {
+    const auctions = yield* Auctions
+    const stopping = yield* Stopping
+    return group
+      .handle("openAccount", ({ headers, payload: account }) => {
+        const request = requestOf(headers, "openAccount", account)
+        return Effect.map(auctions.OpenAccount({ request, account }), (id) => ({ id }))
+      })
+      .handle("createListing", ({ headers, payload: listing }) => {
+        const request = requestOf(headers, "createListing", listing)
+        return Effect.map(auctions.CreateListing({ request, listing }), (id) => ({ id }))
+      })
+      .handle("placeBid", ({ headers, params: { id: listing }, payload: bid }) => {
+        const request = requestOf(headers, "placeBid", listing, bid)
+        return Effect.map(auctions.PlaceBid({ request, listing, bid }), (id) => ({ id }))
+      })
+      .handle("account", ({ params }) => auctions.Account(params))
+      .handle("listing", ({ params }) => auctions.Listing(params))
+      .handle("listings", ({ query }) => auctions.Listings(query))
+      .handle("bids", ({ params, query }) => auctions.Bids({ ...query, listing: params.id }))
+      .handle("totals", () => auctions.Totals())
+      .handle("feed", ({ headers }) =>
+        eventsAfter(headers["last-event-id"] ?? 0).pipe(
+          Stream.map((data) => ({ id: data.id, event: "message" as const, data })),
+          Stream.provideService(Auctions, auctions),
+          // If this node stops or loses its cluster, the response ends, and the browser reconnects.
+          Stream.catch(() => Stream.empty),
+          Stream.interruptWhen(stopping.await),
+          Effect.succeed
+        ))
+  })
+)
+
+const readiness = Effect.map(
+  Effect.timeoutOption(Raft.ready, "1 second"),
+  (ready) => HttpServerResponse.empty({ status: Option.isSome(ready) ? 200 : 503 })
+)
+
+export const layer = Layer.mergeAll(
+  HttpApiBuilder.layer(Api).pipe(Layer.provide(handlers)),
+  HttpRouter.add("GET", "/", HttpServerResponse.file(join(import.meta.dirname, "feed.html"))),
+  HttpRouter.add("GET", "/ready", readiness)
+)

@@ -1,0 +1,19 @@
+/** Runs one node: the service, its HTTP API and the webhook's outbox, configured from the environment. */
+import { RaftNode } from "@effect-raft/node"
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
+import { Layer } from "effect"
+import { Logging, Raft } from "effect-raft"
+import { FetchHttpClient, HttpRouter } from "effect/http"
+import * as Routes from "./http/Routes.ts"
+import * as Server from "./http/Server.ts"
+import { Auctions } from "./service/Auctions.ts"
+import * as Webhook from "./Webhook.ts"
+
+Server.signalsStop.pipe(
+  Layer.provide(HttpRouter.serve(Routes.layer, { disableLogger: true })),
+  Layer.provide([Server.layer, Webhook.layer]),
+  Layer.provide([RaftNode.layer([Auctions.layer], { directory: ".data/node" }), FetchHttpClient.layer]),
+  Layer.launch,
+  Logging.provide(),
+  NodeRuntime.runMain({ teardown: Raft.teardown })
+)

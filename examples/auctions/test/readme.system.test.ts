@@ -1,0 +1,120 @@
+/** Follows the README on three processes, and then kills the leader and all nodes while auctions close. */
+import { assert, it } from "@effect/vitest"
+import { Array, DateTime, Effect, Number, Option, Schedule, Schema } from "effect"
+import { FetchHttpClient } from "effect/http"
+import * as Client from "../src/http/Client.ts"
+import { Activity, AuctionEvent } from "../src/Model.ts"
+import { openingBalance } from "../src/service/Accounts.ts"
+import * as Readme from "./Readme.ts"
+
+type Api = Effect.Success<ReturnType<typeof Client.make>>
+
+const decodeBatch = Schema.decodeSync(Schema.fromJsonString(Schema.toCodecJson(Schema.Array(AuctionEvent))))
+
+const poll = <A, E>(effect: Effect.Effect<A, E>, until: (value: A) => boolean) =>
+  Effect.repeat(effect, { until, schedule: Schedule.spaced(100) })
+
+/**
+ * Creates an auction with a bid that closes soon. A busy machine may need a longer auction to place the bid in time.
+ */
+const closingSoon = Effect.fn(function*(api: Api) {
+  const { id: seller } = yield* api.openAccount({ headers: Client.newKey(), payload: { name: "Cay" } })
+  const { id: bidder } = yield* api.openAccount({ headers: Client.newKey(), payload: { name: "Dan" } })
+  let seconds = 0
+  return yield* Effect.gen(function*() {
+    const closesAt = DateTime.add(yield* DateTime.now, { seconds: ++seconds })
+    const payload = { seller, title: "A vase", tags: [], startingPrice: 1, closesAt }
+    const params = yield* api.createListing({ headers: Client.newKey(), payload })
+    const bid = (amount: number) => api.placeBid({ headers: Client.newKey(), params, payload: { bidder, amount } })
+    const winningBid = bid(1000)
+    const reply = yield* winningBid
+    return {
+      // The margin covers the precision of the cluster's date.
+      awaitDate: poll(DateTime.isPast(DateTime.add(closesAt, { milliseconds: 500 })), (isPast) => isPast),
+      assertSold: Effect.gen(function*() {
+        assert.strictEqual((yield* Effect.flip(bid(2000)))._tag, "AuctionClosed")
+        assert.deepStrictEqual(yield* winningBid, reply)
+        assert.include(yield* api.listing({ params }), { status: "sold", fee: 80 })
+      })
+    }
+  }).pipe(Effect.retry({ while: ({ _tag }) => _tag === "AuctionClosed" || _tag === "ClosesInPast" }))
+})
+
+/** Returns what the webhook has printed. It must have no gap, and a repeated event must not differ. */
+const activitiesIn = (output: string) => {
+  const events: Array<AuctionEvent> = []
+  for (const [, batch = ""] of output.matchAll(/^webhook: (.*\])$/gm)) {
+    for (const event of decodeBatch(batch)) {
+      if (event.id === events.length + 1) events.push(event)
+      else assert.deepStrictEqual(event, events[event.id - 1])
+    }
+  }
+  return events.map(({ activity }) => activity)
+}
+
+/** Compares the final state with the webhook's events. */
+const audit = Effect.fn(function*(api: Api, activities: ReadonlyArray<Activity>) {
+  const { AccountOpened, BidPlaced, Listed, Sold } = Activity.guards
+  const totals = yield* api.totals()
+  const accounts = yield* Effect.forEach(
+    activities.filter(AccountOpened),
+    ({ account: id }) => api.account({ params: { id } })
+  )
+  const money = Number.sumAll(accounts.map(({ available, held }) => available + held))
+  assert.strictEqual(money + totals.fees, totals.accounts * openingBalance)
+  assert.lengthOf(activities.filter(BidPlaced), totals.bids)
+
+  const sales = activities.filter(Sold)
+  assert.strictEqual(Number.sumAll(sales.map(({ fee }) => fee)), totals.fees)
+  assert.deepStrictEqual(Array.dedupeAdjacent(sales.map(({ amount, fee }) => 100 * fee / amount)), [5, 8])
+  for (const { listing: id } of activities.filter(Listed)) {
+    const { closesAt, highestBid } = yield* api.listing({ params: { id } })
+    if (Option.isSome(highestBid)) assert.isTrue(DateTime.isLessThan(highestBid.value.createdAt, closesAt))
+  }
+})
+
+it.live.skipIf(!Readme.hasTools)(
+  "conserves money, rejects late bids and delivers every event through a deploy and crashes",
+  () =>
+    Effect.gen(function*() {
+      const readme = yield* Readme.make
+      const url = (port: number) => `http://${readme.address(port)}`
+      const api = yield* Client.make([url(8401), url(8402), url(8403)])
+      const first = yield* readme.start("start.ts")
+      const load = yield* readme.start("load.ts")
+      yield* readme.run("key-1")
+      const [reply, repeated] = (yield* readme.run("key-4")).split("\n")
+      assert.strictEqual(repeated, reply)
+      const reordered = `post 8402/listings/$lamp/bids key-4 '{ "amount": 2000, "bidder": "'$bob'" }'`
+      assert.strictEqual(yield* readme.type(reordered), `${reply}\n`)
+
+      yield* poll(api.totals(), ({ fees }) => fees > 0)
+      readme.applyDiff("src/service/Auctions.ts", "dueVersion")
+      yield* readme.run("restart n1")
+      yield* readme.run("effect-raft state")
+
+      const leader = (yield* readme.type("effect-raft status --json | jq -r .leader")).trim()
+      const duringFailover = yield* closingSoon(api)
+      yield* readme.type(`kill -9 $(cat .data/${leader}.pid)`)
+      yield* duringFailover.awaitDate
+      yield* duringFailover.assertSold
+
+      const duringOutage = yield* closingSoon(api)
+      yield* first.kill("SIGKILL")
+      yield* duringOutage.awaitDate
+      const second = yield* readme.start("start.ts")
+      yield* duringOutage.assertSold
+
+      const printed = load.output.stdout
+      yield* poll(Effect.sync(() => load.output.stdout), (now) => now !== printed || !load.isRunning())
+      assert.isTrue(load.isRunning(), load.output.stdout + load.output.stderr)
+      yield* load.kill("SIGINT")
+      yield* poll(api.listings({ query: { tag: "stamps" } }), ({ total }) => total === 0)
+      yield* poll(api.totals(), ({ undeliveredEvents }) => undeliveredEvents === 0)
+      const activities = activitiesIn(`${first.output.stdout}\n${second.output.stdout}`)
+      yield* audit(api, activities)
+      const accepted = load.output.stdout.match(/(?<=accepted bid )\S+/g) ?? assert.fail("the load placed no bid")
+      assert.includeMembers<string>(activities.filter(Activity.guards.BidPlaced).map(({ bid }) => bid), accepted)
+      assert.strictEqual(yield* second.kill("SIGINT"), 0)
+    }).pipe(Effect.provide(FetchHttpClient.layer))
+)
