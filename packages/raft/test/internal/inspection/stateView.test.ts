@@ -80,7 +80,7 @@ it.each([
 ])("pages and exports have each row of a %s once", (kind, state) => {
   assert.strictEqual(collectionsIn(state)[0]?.collection.kind, kind)
   assert.sameMembers(allRows(state).map(({ value }) => value), upTo(5))
-  assert.deepStrictEqual(linesOf(state).slice(1).map(({ key, value }) => ({ key, value })), allRows(state))
+  assert.deepStrictEqual(linesOf(state).slice(1).map(({ key, value }) => ({ key, value })), [...allRows(state)])
   assert.throws(() => valueAt(state, 5), /no row|no keys/)
   if (!kind.endsWith("Set")) assert.strictEqual(valueAt(state, "3"), 3)
 })
