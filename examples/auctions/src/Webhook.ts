@@ -16,6 +16,8 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
     next: Replicated.watch(Auctions, "Undelivered"),
     execute: (events) => Effect.flatMap(withEvents(HttpClientRequest.post(url), events), client.execute),
     done: (events) => auctions.MarkDelivered({ id: Array.lastNonEmpty(events).id }),
-    timeout: "10 seconds"
+    timeout: "10 seconds",
+    // After a crash, another node takes over when the lease expires.
+    lease: "5 seconds"
   })
 }))

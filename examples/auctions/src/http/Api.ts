@@ -1,7 +1,7 @@
 /** The definition of the HTTP API, from which both the server and its clients are derived. */
 import { Schema } from "effect"
 import { RaftError, Table } from "effect-raft"
-import { HttpApi, HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
+import { HttpApi, HttpApiEndpoint, HttpApiGroup, HttpApiMiddleware, HttpApiSchema } from "effect/http-api"
 import * as Errors from "../Errors.ts"
 import * as Model from "../Model.ts"
 
@@ -15,6 +15,13 @@ const FeedItem = Schema.Struct({
   event: Schema.Literal("message"),
   data: Schema.fromJsonString(Schema.toCodecJson(Model.AuctionEvent))
 })
+
+export class BadRequest
+  extends Schema.TaggedError<BadRequest>()("BadRequest", { message: Schema.String }, { httpApiStatus: 400 })
+{}
+
+/** Names the field that fails its schema. By default, such a request gets an empty response. */
+export class Validation extends HttpApiMiddleware.Service<Validation>()("auctions/Validation", { error: BadRequest }) {}
 
 export class Api extends HttpApi.make("api").add(
   HttpApiGroup.make("auctions", { topLevel: true }).add(
@@ -63,5 +70,5 @@ export class Api extends HttpApi.make("api").add(
       headers: { "last-event-id": Schema.optionalKey(Schema.Natural) },
       success: HttpApiSchema.StreamSse({ events: FeedItem, keepAlive: "15 seconds" })
     })
-  )
+  ).middleware(Validation)
 ) {}

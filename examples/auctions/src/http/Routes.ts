@@ -2,11 +2,11 @@
 import { Array, Effect, Layer, Option, Predicate, Stream } from "effect"
 import { Raft, Replicated } from "effect-raft"
 import { HttpRouter, HttpServerResponse } from "effect/http"
-import { HttpApiBuilder } from "effect/http-api"
+import { HttpApiBuilder, HttpApiMiddleware } from "effect/http-api"
 import { hash } from "node:crypto"
 import { join } from "node:path"
 import { Auctions } from "../service/Auctions.ts"
-import { Api, type KeyHeader } from "./Api.ts"
+import { Api, BadRequest, type KeyHeader, Validation } from "./Api.ts"
 import { Stopping } from "./Server.ts"
 
 /** Hashes the decoded request, so that the spacing and the field order of its JSON do not matter. */
@@ -26,7 +26,7 @@ const eventsAfter = (start: number) =>
       Effect.map((events) => [events, Option.map(Array.last(events), (last) => last.id)] as const)
     ))
 
-export const handlers = HttpApiBuilder.group(
+const endpoints = HttpApiBuilder.group(
   Api,
   "auctions",
   Effect.fn(function*(group) {
@@ -61,6 +61,13 @@ export const handlers = HttpApiBuilder.group(
         ))
   })
 )
+
+const validation = HttpApiMiddleware.layerSchemaErrorTransform(Validation, (error) => {
+  const isInResponse = error.kind === "Body" || error.kind === "ResponseHeaders"
+  return Effect.fail(isInResponse ? error : new BadRequest({ message: error.cause.message }))
+})
+
+export const handlers = Layer.provideMerge(endpoints, validation)
 
 const readiness = Effect.map(
   Effect.timeoutOption(Raft.ready, "1 second"),
