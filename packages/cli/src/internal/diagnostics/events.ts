@@ -17,7 +17,7 @@ export const merge = (histories: Iterable<ReadonlyArray<HistoryEvent>>): Readonl
     const record = JSON.stringify([at, node, by, kind, message])
     if (seen.has(record)) return false
     seen.add(record)
-    if (by === undefined) return true
+    if (by === undefined || kind === "call") return true
     const key = JSON.stringify([by, kind, message])
     const action = actions.get(key)
     if (action !== undefined && at - action.at < dedupWindow && !action.nodes.has(node)) {

@@ -1,4 +1,4 @@
-/** The arguments and flags that `services`, `state` and `export` share. */
+/** The arguments and flags that the service commands share. */
 import * as Argument from "effect/cli/Argument"
 import * as Flag from "effect/cli/Flag"
 import { toggle } from "../flags/toggle.ts"

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { idOf } from "../service/codec/schema/schemaAst.ts"
+import { hasDefault } from "../service/defaults/payloadDefaults.ts"
 
 type AST = SchemaAST.AST
 
@@ -15,7 +16,9 @@ const encodedOf = (ast: AST): AST => {
   return last === undefined ? ast : encodedOf(last.to)
 }
 
-const markOf = (ast: AST): string => SchemaAST.isOptional(encodedOf(ast)) ? "?" : ""
+/** A call may omit a field with a default. A tag has one too, but may be needed to select the member of a union. */
+const markOf = (ast: AST): string =>
+  SchemaAST.isOptional(encodedOf(ast)) || (hasDefault(ast) && ast._tag !== "Literal") ? "?" : ""
 
 const describe = (ast: AST, outer: ReadonlyArray<AST>): string => {
   const json = encodedOf(ast)

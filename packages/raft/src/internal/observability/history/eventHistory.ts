@@ -36,6 +36,7 @@ export interface HistoryEvent {
    * - `returned`: a lost node responds again, or a stopped node responds after a restart that the leader missed.
    * - `changed`: an operator or an application changed the cluster.
    * - `backup`: a backup was taken.
+   * - `call`: an operator requested a command of a typed service.
    */
   readonly kind: string
   /** A human-readable description. */
@@ -46,6 +47,9 @@ export interface HistoryEvent {
 
 /** How many events are retained. The limit applies separately to events with and without `by`. */
 const maxEvents = 50
+
+/** How many of those may be calls, so that a script that runs commands does not evict the other actions. */
+const maxCalls = 25
 
 /** The maximum string lengths, in characters. */
 const maxLength = { message: 300, by: 100 }
@@ -231,7 +235,9 @@ export class EventHistory {
     const added = events.filter((event) => !this.events.some((known) => isSame(known, event)))
     if (added.length === 0) return
     // Keep arrival order instead of sorting by time, because the nodes' clocks may differ.
-    const all = [...this.events, ...added]
+    const received = [...this.events, ...added]
+    const oldCalls = received.filter(({ kind }) => kind === "call").slice(0, -maxCalls)
+    const all = received.filter((event) => !oldCalls.includes(event))
     const requested = all.filter(({ by }) => by !== undefined).slice(-maxEvents)
     // The next start needs to know this run's version and how it ended, however old those events are.
     const { id } = this.options.current.state

@@ -141,7 +141,7 @@ const unknown = new Unknown({ position: undefined })
 
 const noResponse = "it is connected but does not respond. It may be stalled or running an older version"
 
-const rejections = {
+export const rejections = {
   understood: ["Version", "it runs a version that does not support this request"],
   allowed: ["Forbidden", "its options forbid changes over the network"],
   now: ["Full", "it is handling too many operator requests"],

@@ -26,6 +26,7 @@ import type { HistoryEvent } from "../../observability/history/eventHistory.ts"
 import type { LeaderChange } from "../../observability/history/leaderHistory.ts"
 import type { Diagnostics } from "../../observability/status/diagnostics.ts"
 import type { Status } from "../../observability/status/status.ts"
+import * as CallHandlers from "../call/callHandlers.ts"
 import * as Operations from "../protocol/operatorApi.ts"
 import * as InspectionRequests from "./inspectionRequests.ts"
 import * as RequestServer from "./operatorServer.ts"
@@ -34,7 +35,7 @@ import * as PartRequests from "./partRequests.ts"
 type Changed = Effect.Effect<Index, NotLeader | MembershipError | Unknown | Fatal>
 
 /** The node functions exposed to operators. */
-export interface NodeFunctions {
+export interface NodeFunctions extends CallHandlers.Node {
   readonly status: Effect.Effect<Status>
   readonly peers: Effect.Effect<ReadonlyArray<Peer>>
   readonly explain: (index: Index | undefined) => Effect.Effect<Explanation>
@@ -76,6 +77,7 @@ const partHandlers = ({ maxMessageBytes = Number.POSITIVE_INFINITY, parts }: Nod
 export const serve = Effect.fnUntraced(function*(notes: Notes, node: NodeFunctions, allowsChanges: boolean) {
   yield* RequestServer.serve(notes, [
     ...yield* partHandlers(node),
+    ...CallHandlers.make(node, nameOf),
     ...yield* InspectionRequests.handlers(node.inspector, node.maxMessageBytes),
     RequestServer.handle(Operations.status, () => node.status),
     RequestServer.handle(Operations.peers, () => node.peers),

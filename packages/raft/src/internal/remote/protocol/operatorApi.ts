@@ -147,7 +147,7 @@ export type Forced = Pick<Plan, "last" | "membership" | "term"> & { readonly by?
 
 const ChangeError = Schema.Union([NotLeader, MembershipError, Unknown, Fatal])
 
-const operation = <P, A, E>(
+export const operation = <P, A, E>(
   name: string,
   changes: boolean,
   payload: Schema.Codec<P, unknown>,

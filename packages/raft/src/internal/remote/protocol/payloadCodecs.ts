@@ -48,16 +48,22 @@ const resultCodecOf = (success: Schema.Codec<unknown, unknown>): Codec => {
   return { ...codec, decode: NumericKeys.checkedDecoder(success.ast, { ...codec, decode }) }
 }
 
-/** Returns the commands and queries of a service, by tag. */
-export const of = ({ commands, prefix = "", queries }: Described) => {
+type Encode = (schema: Schema.Codec<unknown, unknown>, value: unknown) => unknown
+
+/**
+ * Returns the commands and queries of a service, by tag. `encodeResult` replaces the encoders of replies and errors.
+ */
+export const of = ({ commands, prefix = "", queries }: Described, encodeResult?: Encode) => {
+  const forResult = (schema: Schema.Codec<unknown, unknown>, codec: Codec): Codec =>
+    encodeResult === undefined ? codec : { ...codec, encode: (value) => encodeResult(schema, value) }
   const operationOf = ({ name, operation: { error, payload, success, upgrade } }: Callable): Operation => ({
     name: prefix + name,
     payload: PayloadEncoder.make(payload),
     payloadSchema: payload,
     prune: PayloadEncoder.prunerOf(payload),
     upgrade,
-    success: resultCodecOf(success),
-    error: error === undefined ? undefined : LosslessCodec.make(error)
+    success: forResult(success, resultCodecOf(success)),
+    error: error === undefined ? undefined : forResult(error, LosslessCodec.make(error))
   })
   const queryOf = (query: Callable): QueryOperation => {
     const [operation, toResult] = [operationOf(query), QueryErrors.toResult(query.operation)]

@@ -16,7 +16,7 @@ type Codec = Schema.Codec<unknown, unknown>
 /** Returns an empty object for an object with fields, and any other JSON unchanged. */
 type Prune = (json: unknown) => unknown
 
-const typesAt = (ast: SchemaAST.AST, name: string): ReadonlyArray<SchemaAST.AST> => {
+export const typesAt = (ast: SchemaAST.AST, name: string): ReadonlyArray<SchemaAST.AST> => {
   if (ast._tag === "Arrays") return ast.rest.length > 1 ? [] : [ast.elements[Number(name)] ?? ast.rest].flat()
   if (ast._tag !== "Objects") return []
   const declared = ast.propertySignatures.filter((field) => field.name === name)
@@ -24,13 +24,13 @@ const typesAt = (ast: SchemaAST.AST, name: string): ReadonlyArray<SchemaAST.AST>
 }
 
 /** Expands unions and recursive schemas into the types that an object can have. */
-const objectTypesOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
+export const objectTypesOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
   if (ast._tag === "Union") return ast.types.flatMap(objectTypesOf)
   if (ast._tag === "Suspend") return objectTypesOf(ast.thunk())
   return ["Objects", "Arrays", "Declaration", "Any", "Unknown", "ObjectKeyword"].includes(ast._tag) ? [ast] : []
 }
 
-const jsonAstOf = (payload: Codec): SchemaAST.AST => SchemaAST.toEncoded(Schema.toCodecJson(payload).ast)
+export const jsonAstOf = (payload: Codec): SchemaAST.AST => SchemaAST.toEncoded(Schema.toCodecJson(payload).ast)
 
 const hasFields = (json: unknown): boolean => isObject(json) && Object.keys(json).length > 0
 

@@ -30,6 +30,8 @@ const make = Effect.fnUntraced(function*(allowsChanges: boolean, rewrite = (requ
     history: note("history", [])(),
     particulars: note("particulars", { settings: { id: "n1" }, metrics: { term: 1 } })(),
     backedUp: note("backedUp", undefined),
+    recordCall: note("recordCall", undefined),
+    callServer: () => undefined,
     transfer: note("transfer", "n2"),
     snapshot: note("snapshot", 3)(),
     readSnapshot: note("readSnapshot", { snapshot, bytes: Uint8Array.of(7) }),
