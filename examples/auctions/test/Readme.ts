@@ -8,6 +8,7 @@ import { delimiter, dirname, join } from "node:path"
 import { temporaryDirectory } from "../../../packages/storage/test/temporaryDirectory.ts"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import { programOf } from "../../../test/fixtures/programs.ts"
 
 const example = join(import.meta.dirname, "..")
 const documentedPorts = ["7401", "7402", "7403", "8400", "8401", "8402", "8403"]
@@ -18,7 +19,7 @@ export const hasTools = ["bash", "curl", "jq"].every((program) => spawnSync(prog
 const shell = Effect.fn(function*(script: string, cwd: string) {
   const env = {
     ...process.env,
-    PATH: [dirname(process.execPath), join(example, "node_modules/.bin"), process.env["PATH"]].join(delimiter),
+    PATH: [dirname(process.execPath), process.env["PATH"]].join(delimiter),
     NODE_COMPILE_CACHE: join(cwd, "cache"),
     RAFT_ELECTION_TIMEOUT: `${busyMachine.electionTimeout} ms`,
     RAFT_MAX_DISK_STALL: `${busyMachine.maxDiskStall} ms`,
@@ -54,10 +55,8 @@ export const make = Effect.gen(function*() {
   for (const file of globSync("src/*.ts", { cwd: directory })) write(file, onFreePorts(read(file)))
   write("session", "")
 
-  const readme = onFreePorts(readFileSync(join(example, "README.md"), "utf8")).replaceAll(
-    "npx effect-raft",
-    "effect-raft"
-  )
+  const readme = onFreePorts(readFileSync(join(example, "README.md"), "utf8"))
+  const cli = `node "${programOf("effect-raft")}"`
   const blocks = Array.from(readme.matchAll(/^```\w+\n(.*?)\n```$/gms), ([, block = ""]) => block)
   const blockWith = (text: string) =>
     blocks.find((block) => block.includes(text)) ?? assert.fail(`no block has ${text}`)
@@ -65,7 +64,7 @@ export const make = Effect.gen(function*() {
   /** Runs a script in the second terminal, which keeps its variables. Each comment must be in the output, in order. */
   const type = Effect.fn(function*(script: string) {
     const session = "set -ae; . ./session; trap '{ export -p; declare -f; } > session' EXIT"
-    const { exitCode, output } = yield* shell(`${session}\n${script}`, directory)
+    const { exitCode, output } = yield* shell(`${session}\n${script.replaceAll("npx effect-raft", cli)}`, directory)
     assert.strictEqual(yield* exitCode, 0, output.stdout + output.stderr)
     let rest = output.stdout
     for (const [, expected = ""] of script.matchAll(/ # (.*)/g)) {
