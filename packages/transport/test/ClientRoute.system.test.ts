@@ -66,6 +66,23 @@ describe("ClientRoute", () => {
       assert.strictEqual(yield* client.Add({ amount: 3 }), 3)
     }).pipe(quiet))
 
+  it.live("treats an operator's requests like any unknown request", () =>
+    Effect.gen(function*() {
+      const url = yield* serve(ClientRoute.layer("/raft"))
+      const responseTo = Effect.fnUntraced(function*(request: object) {
+        const response = yield* send(url, { headers: json, body: JSON.stringify(request) })
+        return yield* Effect.promise(() => response.text())
+      })
+      const rejection = "this is not an effect-raft request"
+      assert.notInclude(yield* responseTo({ who: "members" }), rejection)
+      const payload = { service: "app/Counter", name: "Add", id: 0, number: 0, request: who, showsRedacted: true }
+      for (const name of ["services", "state", "openExport", "readExport", "lookUpCall", "relayCall"]) {
+        for (const request of [{ ask: name, payload }, { open: name }, { do: name, payload, key: 0, wait: 0 }]) {
+          assert.include(yield* responseTo(request), rejection, JSON.stringify(request))
+        }
+      }
+    }).pipe(quiet))
+
   it.live("applies the permissions of the signed-in user", () =>
     Effect.gen(function*() {
       const allows = HttpServerRequest.HttpServerRequest.use(({ headers }) =>
