@@ -2,6 +2,7 @@
 import * as Iterable from "effect/Iterable"
 import { isSortedMap } from "../../SortedMap.ts"
 import { unknownName } from "../primitives/nearestName.ts"
+import { hasHidden } from "../service/codec/redactedJson.ts"
 import * as Btree from "../sortedMap/btree.ts"
 import { type Steps, stepSize } from "../sortedMap/bulkLoad.ts"
 import { compare, type Key, max, min } from "../sortedMap/keyOrder.ts"
@@ -38,10 +39,21 @@ const ofTree = <V>(
   return { size: Math.max(0, Btree.rankOf(tree, bounds.to) - Btree.rankOf(tree, bounds.from)), rows: rows() }
 }
 
-function* ofIndex(table: AnyTable, name: string, request: StateRequest, after: Key | undefined): Steps<Listing> {
+/**
+ * Like `ofTree`, but a position counts rows from the start of the range. An index of sessions by token has secrets in
+ * its keys, which a cursor would print.
+ */
+const ofSecretTree: typeof ofTree = (tree, request, after, rowOf) => {
+  const { from, isBackwards, to } = boundsOf(tree, request)
+  const last = typeof after === "number" ? after : -1
+  const rank = isBackwards ? Btree.rankOf(tree, to) - 1 - last : Btree.rankOf(tree, from) + last
+  const { rows, size } = ofTree(tree, request, last < 0 ? undefined : Btree.keyAt(tree, rank), rowOf)
+  return { size, rows: last >= size ? [] : Iterable.map(rows, ([, row], at) => [last + 1 + at, row] as const) }
+}
+
+const treeOf = (table: AnyTable, name: string) => {
   const names = table.indexes.map((index) => index.name)
-  const index = table.indexes[names.indexOf(name)] ?? reject("NotFound", unknownName("index", name, names))
-  return ofTree(yield* table.treeOf(index), request, after, (_, key) => entryOf(table, key))
+  return table.treeOf(table.indexes[names.indexOf(name)] ?? reject("NotFound", unknownName("index", name, names)))
 }
 
 function* ofArray(array: ReadonlyArray<unknown>, isBackwards: boolean, after: number | undefined) {
@@ -62,9 +74,9 @@ export function* list(collection: Collection, request: StateRequest, after: Key 
   const { kind, value } = collection
   const { index, isBackwards = false } = request
   if (index !== undefined) {
-    return value instanceof Table
-      ? yield* ofIndex(value, index, request, after)
-      : reject("Invalid", `only a Table has indexes, unlike this ${kind}`)
+    if (!(value instanceof Table)) return reject("Invalid", `only a Table has indexes, unlike this ${kind}`)
+    const select = hasHidden(collection.rowAst) ? ofSecretTree : ofTree
+    return select(yield* treeOf(value, index), request, after, (_, key) => entryOf(value, key))
   }
   if (isSortedMap(value)) return ofTree(value.root, request, after, (key, row) => [key, row])
   if (hasRange(request)) return reject("Invalid", `only a Table or a SortedMap has ranges, unlike this ${kind}`)

@@ -99,6 +99,9 @@ const objectOf = (value: object, { indexSignatures, propertySignatures: fields }
   const [signature] = indexSignatures
   if (signature === undefined) return fields.length > 0 ? { _tag: "Struct", fields, value } : leaf
   if (indexSignatures.length + fields.length > 1 || !isPlain(value)) return leaf
+  // Listing the keys of a large record is slow, and cannot pause.
+  let listed: ReadonlyArray<string> | undefined
+  const keys = () => listed ??= Object.keys(value)
   return {
     _tag: "Collection",
     kind: "Record",
@@ -106,8 +109,8 @@ const objectOf = (value: object, { indexSignatures, propertySignatures: fields }
     layout: "object",
     keyAst: Schema.String.ast,
     rowAst: signature.type,
-    size: () => Object.keys(value).length,
-    rows: () => Iterable.map(Object.keys(value), (key): Row => [key, Reflect.get(value, key)]),
+    size: () => keys().length,
+    rows: () => Iterable.map(keys(), (key): Row => [key, Reflect.get(value, key)]),
     find: (key) => Object.hasOwn(value, String(key)) ? Option.some(Reflect.get(value, String(key))) : Option.none()
   }
 }

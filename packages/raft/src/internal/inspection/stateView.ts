@@ -51,10 +51,11 @@ class Budget {
   }
 }
 
-const scopeOf = ({ index = "", isBackwards = false, path = [], service }: StateRequest): Key => [
+const scopeOf = ({ index = "", isBackwards = false, path = [], service, showsRedacted }: StateRequest): Key => [
   service,
   JSON.stringify(path),
-  index,
+  // The positions in an index depend on whether secrets are shown.
+  index !== "" && showsRedacted === true ? [index] : index,
   isBackwards
 ]
 

@@ -116,6 +116,21 @@ it("a cursor survives the removal of its row", () => {
   assert.deepStrictEqual(keys(typed(Posts, Table.remove(postsOf(5), 1)), { cursor }), [2, 3, 4])
 })
 
+it("the cursor of an index does not contain a hidden secret", () => {
+  const Tokens = Table.schema(Schema.Int, Schema.Redacted(Schema.String), {
+    indexes: { byToken: (token) => [Redacted.value(token)] }
+  })
+  const tokensOf = (ids: Array<number>) =>
+    typed(Tokens, Table.fromIterable(Tokens, ids.map((id) => [id, Redacted.make(`secret${100 + id}`)])))
+  const [tokens, range] = [tokensOf(upTo(200)), { index: "byToken", from: ["secret110"], to: ["secret290"] }]
+  const cursor = page(tokens, range).next!
+  assert.notInclude(String(Buffer.from(cursor, "base64url")), "secret")
+  assert.deepStrictEqual(keys(tokens, range), upTo(190).slice(10))
+  assert.deepStrictEqual(keys(tokens, { ...range, isBackwards: true }), upTo(190).slice(10).toReversed())
+  assert.deepStrictEqual(keys(tokensOf(upTo(200).slice(5)), { ...range, cursor }), upTo(190).slice(30))
+  assert.isEmpty(keys(tokensOf(upTo(15)), { ...range, cursor }))
+})
+
 it.each<[Request, string]>([
   [{ path: [1, "tag"] }, "Did you mean tags?"],
   [{ path: [1, "constructor"] }, "Choose from at, tags, note, token"],
@@ -137,6 +152,22 @@ it("a large nested collection is summarized in a page, and exported in small chu
   assert.isNotEmpty([...stepsOf(state, { path: ["a", "posts"], index: "byTag", limit: 1 })], "it pauses to index")
   assert.isBelow(Math.max(...Array.from(ExportLines.make("s", 1, state).chunks, ({ length }) => length)), 32_768)
   assert.lengthOf(linesOf(state)[1].value.posts, 5000)
+})
+
+it("a page or an export lists the keys of a record once", () => {
+  let listings = 0
+  const record = new Proxy(
+    { a: 1 },
+    {
+      ownKeys: (target) => {
+        listings++
+        return Reflect.ownKeys(target)
+      }
+    }
+  )
+  const state = typed(Schema.Record(Schema.String, Schema.Int), record)
+  assert.deepStrictEqual([page(state, {}).size, listings], [1, 1])
+  assert.deepStrictEqual([linesOf(state).length, listings], [2, 2])
 })
 
 it("a page ends at its size limit, and a row above it can only be exported", () => {

@@ -20,10 +20,17 @@ const isRedacted = (ast: AST): boolean => idOf(ast) === "effect/schema/Redacted"
 
 const hasRedacted = (ast: AST): boolean => someLinked(Schema.toCodecJson(schemaOf(ast)).ast, isRedacted)
 
+const placeholderName = "a Redacted value"
+
+/** Whether `hiding` has replaced a part of this schema. */
+export const hasHidden = (ast: AST): boolean =>
+  someLinked(ast, ({ annotations }) => annotations?.["identifier"] === placeholderName)
+
 /** Only the last step of encoding replaces the value, so that the secrets in a set remain distinct elements. */
 const placeholderFor = (ast: AST): AST => {
   const is = isRedacted(ast) ? Redacted.isRedacted : Schema.is(schemaOf(ast))
   const placeholder = Schema.declare((value): value is unknown => is(value), {
+    identifier: placeholderName,
     toCodecJson: () =>
       Schema.link<unknown>()(Schema.String, {
         // An operator may look up a row whose key is a secret.
