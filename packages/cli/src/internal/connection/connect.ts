@@ -87,7 +87,8 @@ const messageOf = (error: string | Error | Config.ConfigError): string => {
   return error instanceof Config.ConfigError ? error.cause.message : error.message
 }
 
-const noCluster = "No cluster specified. Pass --nodes HOST:PORT, or set RAFT_MEMBERS to the value that the nodes use"
+const noCluster = "No cluster specified. Pass --nodes HOST:PORT, or set RAFT_MEMBERS to the value that the nodes use. "
+  + "For a sole node with default settings, pass --nodes 127.0.0.1:7101"
 
 const setting = (name: string) => Config.withDefault(Environment.setting(name, Environment.text), undefined)
 

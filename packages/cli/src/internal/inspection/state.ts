@@ -33,7 +33,7 @@ const parameters = {
     Flag.withDescription("List a table by this index. The range then refers to the index's keys"),
     Flag.optional
   ),
-  prefix: bound("prefix", "Only keys whose first element is this value"),
+  prefix: bound("prefix", "Only tuples with this first element, or string keys that start with it"),
   start: bound("start", "Inclusive lower bound"),
   end: bound("end", "Exclusive upper bound"),
   isBackwards: toggle("reverse", "List in descending order"),

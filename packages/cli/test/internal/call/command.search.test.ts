@@ -45,6 +45,21 @@ const start = Effect.fnUntraced(function*(options: Partial<Raft.Options> = {}) {
 
 const vase = JSON.stringify({ title: "vase" })
 
+it.effect("a row that is read, edited and written back cannot lose its secret", () =>
+  WorkCluster.run(Effect.gen(function*() {
+    const { reject, reply } = yield* start()
+    const { draft } = yield* reply("List", vase, "--write")
+    yield* reject(/token: .*--show-secrets/, "List", JSON.stringify({ ...draft, title: "urn" }), "--write")
+    assert.deepStrictEqual(yield* reply("Ids"), [1])
+  })))
+
+it.effect("a RaftNode's locks are listed only with --all", () =>
+  WorkCluster.run(Effect.gen(function*() {
+    const { cli } = yield* start()
+    assert.deepStrictEqual((yield* cli("services")).out.match(/^\S+/gm)?.slice(), ["app/Shop"])
+    assert.include((yield* cli("services", "--all")).out, "effect-raft/Locks")
+  })))
+
 it.effect("runs a command only with --write, and records its name without its payload", () =>
   WorkCluster.run(Effect.gen(function*() {
     const { cli, reject, reply } = yield* start()

@@ -44,6 +44,8 @@ it.effect("a wrong request is rejected with its cause", () =>
       [/byCustomer/, ...orders, "--index", "byCustomr"],
       [/99/, ...orders, "99"],
       [/limit/, ...orders, "--limit", "1001"],
+      [/a start and an end/, ...orders, "--prefix", "1"],
+      [/start and the end/, ...orders, "--index", "byCustomer", "--prefix", "ada", "--start", "2026-03-01"],
       [/cursor/, ...orders, "--cursor", "x"],
       [/n1, n2, n3/, ...orders, "--from", "n9"]
     ] as const

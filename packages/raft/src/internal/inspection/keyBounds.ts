@@ -57,12 +57,12 @@ const toKey = (tree: Tree, elements: ReadonlyArray<Schema.Json> = []): Key | und
 export const boundsOf = (tree: Tree, request: StateRequest): Bounds => {
   const [prefix, from, to] = [request.prefix, request.from, request.to].map((bound) => toKey(tree, bound))
   if (prefix !== undefined && typeof prefix !== "string" && typeof prefix !== "object") {
-    return reject("Invalid", "only strings and tuples have a prefix. Use `from` and `to`")
+    return reject("Invalid", "only strings and tuples have a prefix. Give a start and an end instead")
   }
   // `false` is the least key, and arrays are the greatest.
   const [start, end] = [prefix ?? false, endOf(prefix ?? [])]
   if ([from, to].some((bound) => bound !== undefined && (compare(bound, start) < 0 || compare(bound, end) >= 0))) {
-    return reject("Invalid", "`from` and `to` must start with the prefix")
+    return reject("Invalid", "the start and the end must start with the prefix, so repeat its elements in them")
   }
   return { from: from ?? start, to: to ?? end, isBackwards: request.isBackwards ?? false }
 }

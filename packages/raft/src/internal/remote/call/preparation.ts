@@ -10,6 +10,7 @@ import { lineOf } from "../../primitives/defects.ts"
 import { unknownName } from "../../primitives/nearestName.ts"
 import { isTooDeep, tooDeep } from "../../service/codec/depthLimit.ts"
 import { jsonAstOf, objectTypesOf, typesAt } from "../../service/codec/payloadEncoder.ts"
+import { placeholderPaths } from "../../service/codec/redactedJson.ts"
 import * as StrictDecoder from "../../service/codec/strictDecoder.ts"
 import { callable } from "../../service/commandVersions.ts"
 import * as JsonDefaults from "../../service/defaults/jsonDefaults.ts"
@@ -26,6 +27,10 @@ const fieldsAt = (root: SchemaAST.AST, path: ReadonlyArray<string>): ReadonlyArr
 
 const unexpected = "the field is unknown"
 
+const hiddenSecret = "this is the placeholder of a hidden secret. Pass the real value, which --show-secrets prints"
+
+const at = (path: ReadonlyArray<string>, text: string) => path.length === 0 ? text : `${path.join(".")}: ${text}`
+
 const format = SchemaIssue.makeFormatterStandardSchemaV1({
   leafHook: (issue) => issue._tag === "UnexpectedKey" ? unexpected : SchemaIssue.defaultLeafHook(issue)
 })
@@ -35,7 +40,6 @@ const problemsOf = (schema: Operation["payloadSchema"], json: unknown): Readonly
   const decode = Schema.decodeUnknownResult(Schema.toCodecJson(schema))
   const result = decode(json, { errors: "all", onExcessProperty: "error" })
   if (Result.isSuccess(result)) return []
-  const at = (path: ReadonlyArray<string>, text: string) => path.length === 0 ? text : `${path.join(".")}: ${text}`
   return format(result.failure.issue).issues.slice(0, maxProblems).map(({ message, path = [] }) => {
     const keys = path.map(String)
     if (message !== unexpected) return at(keys, message)
@@ -54,6 +58,9 @@ const complete = Effect.fnUntraced(function*({ payload, payloadSchema, prune }: 
   if (prune !== undefined && prune(given) !== given) {
     return yield* Effect.fail([unknownName("field", Object.keys(Object(given))[0] ?? "", [])])
   }
+  // An operator reads a row, edits one field and writes the row back, which would overwrite each of its secrets.
+  const hidden = placeholderPaths(payloadSchema, given).slice(0, maxProblems)
+  if (hidden.length > 0) return yield* Effect.fail(hidden.map((path) => at(path, hiddenSecret)))
   const json = yield* Effect.orDie(JsonDefaults.apply(payloadSchema.ast, given))
   return yield* Effect.try({
     // The JSON is encoded again, because members in different time zones would read "2030-01-01 12:00" differently.
