@@ -17,8 +17,9 @@ import type { Options as Config } from "../../../RaftConfig.ts"
 import { membersOf, respondingFollowers, silenceTimeout } from "../../machine/stateHolders.ts"
 import type { EngineClock } from "../../primitives/engineClock.ts"
 import type { EditedHandlers } from "./editedHandlers.ts"
-import { type Answer, PeerEvidence, type Report } from "./peerEvidence.ts"
+import { PeerEvidence, type Report } from "./peerEvidence.ts"
 import * as Advice from "./replayAdvice.ts"
+import { afterPeers } from "./verdicts.ts"
 
 /** Access to the applier and to the divergence check. */
 export interface Control {
@@ -46,11 +47,8 @@ export interface Options {
   readonly accepts: (index: Index) => boolean
   /** Called if the state at `index` differs from that of a member without unverified handlers. */
   readonly onDifferent: (index: Index) => void
-  /**
-   * Stops the node if its replay has contradicted its own hash, and returns whether it has. Called when another member
-   * has replayed to the same state, which a random handler would not do.
-   */
-  readonly blockIfContradicted: () => boolean
+  readonly contradiction: () => string | undefined
+  readonly block: (reason: string) => void
 }
 
 /** The total wait at first calls per start, in milliseconds. A tie takes one second if a member is down. */
@@ -173,19 +171,18 @@ export class PeerCheck {
   })
 
   private readonly checkPast = Effect.fnUntraced({ self: this }, function*(past: NonNullable<PeerCheck["past"]>) {
-    const { accepts, blockIfContradicted, current, handlers, onDifferent } = this.options
+    const { accepts, block, contradiction, current, handlers, onDifferent } = this.options
     const { latest, since, unverified } = handlers
     if (accepts(since)) return handlers.trust(unverified)
     const answers = yield* this.collect(Math.max(past.caughtUpAt, latest))
     this.awaited = []
     past.end = current.state.commit
     if (answers === undefined) return
-    const find = (wanted: Answer["result"]) => answers.find(({ result }) => result === wanted)
-    const [equal, different] = [find("Equal"), find("Different")]
-    if (equal !== undefined) return handlers.trustUpTo(equal.index)
-    if (different !== undefined) return onDifferent(different.index)
-    if (find("EqualUnverified") !== undefined && blockIfContradicted()) return
-    yield* find("Incomparable") === undefined
+    const verdict = afterPeers(answers, { expectsMore: false, contradiction: contradiction() })
+    if (verdict._tag === "Trust") return handlers.trustUpTo(verdict.answer.index)
+    if (verdict._tag === "BlockEdited") return onDifferent(verdict.answer.index)
+    if (verdict._tag === "BlockContradicted") return block(verdict.reason)
+    yield* verdict._tag === "ServeUnchecked"
       ? Effect.logWarning(Advice.unchecked(unverified, since))
       : Effect.logInfo(Advice.incomparable(unverified, since))
     handlers.trust(unverified)

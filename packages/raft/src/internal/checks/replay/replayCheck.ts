@@ -29,6 +29,7 @@ import { EditedHandlers } from "./editedHandlers.ts"
 import { type Control as PeerControl, PeerCheck } from "./peerCheck.ts"
 import * as Advice from "./replayAdvice.ts"
 import { type Baseline, type Options as RecordOptions, ReplayRecord } from "./replayRecord.ts"
+import { atBaseline } from "./verdicts.ts"
 
 /** The replay check's access to the applier. */
 export interface Control extends PeerControl {
@@ -100,10 +101,8 @@ export class ReplayCheck {
       handlers: this.handlers,
       accepts: (index) => this.accepts(index),
       onDifferent: (index) => this.blockAsEdited(index),
-      blockIfContradicted: () => {
-        if (this.contradiction !== undefined) this.block(this.contradiction)
-        return this.contradiction !== undefined
-      }
+      contradiction: () => this.contradiction,
+      block: (reason) => this.block(reason)
     })
     this.pending = this.record.value.baselines
     this.saves = new CheckpointSchedule(options.clock, this.saveIfChanged)
@@ -193,28 +192,38 @@ export class ReplayCheck {
     const differing = changed.filter((id) => formOf(replayed[id] ?? "") === formOf(hashes[id] ?? ""))
     const reshaped = changed.filter((id) => replayed[id] !== undefined && !differing.includes(id))
     let remedy = this.isAlone ? Advice.redeploy : Advice.memberRemedy
-    if ((skipped !== undefined || changed.length > 0) && checkpoint && files && this.isAlone) {
+    const judge = (hasCheckpoint: boolean) => atBaseline({
+      replay: differing.length > 0 ? "Different" : changed.length > 0 ? "Incomparable" : "Equal",
+      hasSkipped: skipped !== undefined,
+      hasCheckpoint,
+      isAlone: this.isAlone,
+      isAccepted: this.accepts(index),
+      isConfirmed: baseline.isConfirmed,
+      isEdited: baseline.code !== this.handlers.code
+    })
+    if (checkpoint && files && judge(true) === "LoadCheckpoint") {
       const failure = yield* Checkpoint.load(files, checkpoint, typed)
       if (failure === undefined) return yield* this.adopt(baseline, replayed)
       const mayBlock = skipped === undefined && !this.accepts(index)
       if (mayBlock && (yield* this.blockIfUnmigrated(reshaped, index, failure))) return
       remedy = Advice.unusable(failure)
     }
-    if (skipped !== undefined) return this.block(`${skipped}. ${remedy}`)
-    if (differing.length > 0) {
+    const verdict = judge(false)
+    if (verdict === "BlockUnsupported") return this.block(`${skipped}. ${remedy}`)
+    if (verdict !== "Pass") {
       const message = Advice.differs(differing, index)
-      if (this.accepts(index)) yield* Effect.logWarning(`${message}. RAFT_ACCEPT_REPLAY accepts that`)
+      if (verdict === "Accept") yield* Effect.logWarning(`${message}. RAFT_ACCEPT_REPLAY accepts that`)
       else {
         const last = this.isAlone ? this.lastAtStart : this.pending.at(-1)?.index ?? index
         this.contradiction = `${message}. ${remedy}. ${Advice.acceptWith(last)}`
-        if (baseline.isConfirmed || baseline.code !== this.handlers.code) return this.block(this.contradiction)
+        if (verdict === "Block") return this.block(this.contradiction)
         yield* this.alarm(differing, `${message}. A handler is not deterministic, or uses code that was edited`)
       }
     }
     const compared = services.filter((id) => !changed.includes(id) || differing.includes(id))
     this.handlers.onMatched(compared)
     // The cause may be an edited constant. The peers can show that, at this start and at the next.
-    const needsPeers = differing.length > 0 && !this.isAlone && !this.accepts(index)
+    const needsPeers = verdict === "AskPeers"
     if (needsPeers) this.handlers.suspect(differing, index)
     else if (differing.length > 0 && !this.isAlone) this.handlers.trust()
     if (changed.length === 0) this.cover(this.trace.activity, baseline.isConfirmed)
