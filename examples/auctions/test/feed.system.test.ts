@@ -1,4 +1,4 @@
-/** Opens the feed in a browser. */
+/** Opens the feed over HTTP and in a browser. */
 import { RaftNode } from "@effect-raft/node"
 import { assert, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Layer, ManagedRuntime } from "effect"
@@ -9,17 +9,32 @@ import * as Routes from "../src/http/Routes.ts"
 import * as Server from "../src/http/Server.ts"
 import { Auctions } from "../src/service/Auctions.ts"
 
+const setUp = Effect.gen(function*() {
+  const [port] = yield* freePorts(1)
+  const node = yield* Layer.build(RaftNode.layerMemory([Auctions.layer]))
+  const server = Server.signalsStop.pipe(
+    Layer.provide(HttpRouter.serve(Routes.layer, { disableLogger: true, disableListenLog: true })),
+    Layer.provide([Server.layer, Layer.succeedContext(node)]),
+    Layer.provide(ConfigProvider.layer(ConfigProvider.fromUnknown({ PORT: port })))
+  )
+  return { node, port, server }
+})
+
+it.live("an idle feed responds at once", () =>
+  Effect.gen(function*() {
+    const { port, server } = yield* setUp
+    yield* Layer.build(server)
+    const { body } = yield* Effect.promise(() => fetch(`http://127.0.0.1:${port}/events`))
+    const { value } = yield* Effect.promise(() => body!.getReader().read())
+    // A feed that waits would start with the keep-alive comment.
+    assert.strictEqual(new TextDecoder().decode(value), ": open\n\n")
+  }))
+
 it.live.skipIf(browser === undefined)(
   "shows a name as text, and resumes after the server has restarted",
   () =>
     Effect.gen(function*() {
-      const [port] = yield* freePorts(1)
-      const node = yield* Layer.build(RaftNode.layerMemory([Auctions.layer]))
-      const server = Server.signalsStop.pipe(
-        Layer.provide(HttpRouter.serve(Routes.layer, { disableLogger: true, disableListenLog: true })),
-        Layer.provide([Server.layer, Layer.succeedContext(node)]),
-        Layer.provide(ConfigProvider.layer(ConfigProvider.fromUnknown({ PORT: port })))
-      )
+      const { node, port, server } = yield* setUp
       const makeServer = Effect.acquireRelease(
         Effect.sync(() => ManagedRuntime.make(server)),
         (each) => each.disposeEffect

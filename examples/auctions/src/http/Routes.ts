@@ -1,7 +1,7 @@
 /** Implements the HTTP API, the feed's page and a readiness probe. Every node serves every request. */
 import { Array, Effect, Layer, Option, Predicate, Stream } from "effect"
 import { Raft, Replicated } from "effect-raft"
-import { HttpRouter, HttpServerResponse } from "effect/http"
+import { HttpBody, HttpEffect, HttpRouter, HttpServerResponse } from "effect/http"
 import { HttpApiBuilder, HttpApiMiddleware } from "effect/http-api"
 import { hash } from "node:crypto"
 import { join } from "node:path"
@@ -25,6 +25,14 @@ const eventsAfter = (start: number) =>
       Stream.runCollect,
       Effect.map((events) => [events, Option.map(Array.last(events), (last) => last.id)] as const)
     ))
+
+/** Node sends the headers with the first bytes of the body, so an idle feed starts with a comment. */
+const openAtOnce = HttpEffect.appendPreResponseHandler((_, response) => {
+  const { body } = response
+  if (body._tag !== "Stream") return Effect.succeed(response)
+  const stream = Stream.prepend(body.stream, [new TextEncoder().encode(": open\n\n")])
+  return Effect.succeed(HttpServerResponse.setBody(response, HttpBody.stream(stream, body.contentType)))
+})
 
 const endpoints = HttpApiBuilder.group(
   Api,
@@ -57,7 +65,7 @@ const endpoints = HttpApiBuilder.group(
           // If this node stops or loses its cluster, the response ends, and the browser reconnects.
           Stream.catch(() => Stream.empty),
           Stream.interruptWhen(stopping.await),
-          Effect.succeed
+          (feed) => Effect.as(openAtOnce, feed)
         ))
   })
 )
