@@ -22,7 +22,12 @@ export const explain = (error: ReadError): string => {
 const isRejection = (error: ReadError): boolean =>
   error._tag === "Unreachable" && (error.reason === "Version" || error.reason === "Forbidden")
 
-/** Tries the members in order. A wrong request ends the search, because every member would reject it. */
+const isNotFound = (error: ReadError): boolean => error._tag === "InspectionError" && error.reason === "NotFound"
+
+/**
+ * Tries the members in order. A wrong request ends the search, because every member would reject it. An unknown name
+ * does not: during a rolling deploy, only some members have a new service, field or index.
+ */
 export const read = Effect.fnUntraced(function*<A, R>(
   { operator }: Cluster,
   ids: ReadonlyArray<string>,
@@ -33,11 +38,13 @@ export const read = Effect.fnUntraced(function*<A, R>(
     const result = yield* Effect.result(request(operator.node(id)) ?? Effect.die("effect-raft is older than its CLI"))
     if (Result.isSuccess(result)) return { id, response: result.success }
     const error = result.failure
-    if (error._tag === "InspectionError" && error.reason !== "Unavailable") {
+    if (error._tag === "InspectionError" && error.reason !== "Unavailable" && !isNotFound(error)) {
       return yield* new Failure({ code: error.reason === "Failed" ? 1 : 2, sentence: explain(error) })
     }
     errors.set(id, error)
   }
+  const missing = new Set([...errors.values()].filter(isNotFound).map(explain))
+  if (missing.size > 0) return yield* new Failure({ code: 2, sentence: [...missing].join("\n") })
   const reasons = Table.print(Array.from(errors, ([id, error]) => [id, explain(error)])).toSorted()
   return yield* new Failure({
     code: [...errors.values()].every(isRejection) ? 2 : 1,

@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
+import { Replicated, Table } from "effect-raft"
 import { runOver } from "../../SqlNodes.ts"
 import * as WorkCluster from "../work/WorkCluster.ts"
 import * as Shop from "./Shop.ts"
@@ -54,6 +55,22 @@ it.effect("a wrong request is rejected with its cause", () =>
       assert.match(err, message)
       assert.deepStrictEqual([code, out], [2, ""], err)
     }
+  })))
+
+it.effect("during a rolling deploy, the one member with a new index serves it", () =>
+  WorkCluster.run(Effect.gen(function*() {
+    const layerWith = (index: string) => {
+      const state = Table.schema(Schema.Int, Schema.String, { indexes: { [index]: (name: string) => [name] } })
+      class Names extends Replicated.Service<Names>()("app/Names", { state, commands: {}, queries: {} }) {}
+      return Names.toLayer(Table.fromIterable(state, [[1, "ada"]]), {})
+    }
+    const { cli, n1 } = yield* WorkCluster.make((options) => layerWith(`of-${options.id}`)(options))
+    for (const index of ["of-n1", "of-n2", "of-n3"]) {
+      assert.include((yield* cli("state", "app/Names", "--index", index)).out, "ada")
+    }
+    yield* n1.stop
+    const { code, err } = yield* cli("state", "app/Names", "99")
+    assert.deepStrictEqual([code, err.match(/99/g)?.length], [2, 1], err)
   })))
 
 it.effect("a read needs a quorum", () =>
