@@ -3,4 +3,4 @@
  *
  * @since 0.7.0
  */
-export { withDefault } from "../internal/hosting/serviceNode.ts"
+export { withDefault, withRequired } from "../internal/hosting/serviceNode.ts"

@@ -28,9 +28,6 @@ const print = ({ collections, commands, id, queries }: ServiceInfo): string => {
   return [escaped(id), ...Table.print(rows.map((row) => row.map(escaped)))].join("\n")
 }
 
-/** `RaftNode` adds the locks to every application's list, so a node does not report them as a default. */
-const isOfApplication = ({ id, isDefault }: ServiceInfo): boolean => !isDefault && id !== "effect-raft/Locks"
-
 export const command = Command.make(
   "services",
   {
@@ -42,7 +39,7 @@ export const command = Command.make(
   Connect.handler(Effect.fnUntraced(function*(cluster, { all, json, member }) {
     const ids = yield* DataMembers.find(cluster, Option.getOrUndefined(member))
     const { response } = yield* Source.read(cluster, ids, (node) => node.services)
-    const services = all ? response : response.filter(isOfApplication)
+    const services = response.filter(({ isDefault }) => all || !isDefault)
     const text = services.length === 0 ? "The application has no typed services." : services.map(print).join("\n\n")
     yield* Output.print(json, text, { services })
   }))

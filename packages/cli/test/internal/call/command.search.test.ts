@@ -57,7 +57,8 @@ it.effect("a RaftNode's locks are listed only with --all", () =>
   WorkCluster.run(Effect.gen(function*() {
     const { cli } = yield* start()
     assert.deepStrictEqual((yield* cli("services")).out.match(/^\S+/gm)?.slice(), ["app/Shop"])
-    assert.include((yield* cli("services", "--all")).out, "effect-raft/Locks")
+    const { services } = JSON.parse((yield* cli("services", "--all", "--json")).out)
+    assert.deepInclude(services[1], { id: "effect-raft/Locks", isDefault: true })
   })))
 
 it.effect("runs a command only with --write, and records its name without its payload", () =>

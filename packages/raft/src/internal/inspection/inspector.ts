@@ -50,9 +50,9 @@ const operationsOf = (operations: Described["commands"]) =>
   callable(operations).filter(({ operation }) => !isInternal(operation))
     .map(({ operation, tag }) => ({ name: tag, payload: shapeOf(operation.payload.ast) }))
 
-const infoOf = ({ described, isDefault }: HostedService, { value }: CurrentState): typeof ServiceInfo.Type => ({
+const infoOf = ({ described, isUnlisted }: HostedService, { value }: CurrentState): typeof ServiceInfo.Type => ({
   id: described.id,
-  isDefault: isDefault ?? false,
+  isDefault: isUnlisted ?? false,
   commands: operationsOf(described.commands),
   queries: operationsOf(described.queries),
   collections: collectionsIn({ ast: described.state.ast, value }).slice(0, limits.maxCollections)

@@ -18,5 +18,7 @@ export interface HostedService extends Service, TimeEdits {
   readonly due: ((state: unknown) => number) | undefined
   readonly onDue: ((state: unknown, now: number) => unknown) | undefined
   /** Whether the node hosts the service although the application does not list it. */
+  readonly isUnlisted?: true
+  /** Whether an unlisted service also waits until the cluster is finalized, and yields to a retirement of its ID. */
   readonly isDefault?: true
 }
