@@ -20,8 +20,10 @@ import type { Alarms } from "../../alarms/alarms.ts"
 import type { OperatorStore } from "../../alarms/operatorStore.ts"
 import type { ApplyTarget } from "../../machine/applyTarget.ts"
 import type { ComparedMachines } from "../../machine/partSet.ts"
+import type { ReplayTrace } from "../../machine/replayTrace.ts"
 import { membersOf, silenceTimeout } from "../../machine/stateHolders.ts"
 import { WorkMeter } from "../../primitives/timeBudget.ts"
+import type { Report } from "../replay/peerEvidence.ts"
 import type { ReplayCheck } from "../replay/replayCheck.ts"
 import { AgreementWaiters } from "./agreementWaiters.ts"
 import { CheckSchedule, maxInterval, responseTimeout, urgentTimeout } from "./checkSchedule.ts"
@@ -78,6 +80,8 @@ interface Captured {
   readonly after: Index
   readonly states: ReturnType<ComparedMachines["keep"]>
   readonly meter: WorkMeter
+  /** Gets the hash of each typed service while `states` are hashed. */
+  readonly typed: ReplayTrace["latest"] | undefined
 }
 
 export class DivergenceCheck {
@@ -238,8 +242,7 @@ export class DivergenceCheck {
     const meter = new WorkMeter(clock)
     const states = lastApplied === captureAt ? meter.step(() => this.machines?.keep() ?? []) : []
     if (states.length === 0) return
-    this.options.replay?.onCaptured(lastApplied)
-    this.captured = { after: lastApplied, states, meter }
+    this.captured = { after: lastApplied, states, meter, typed: this.options.replay?.onCaptured(lastApplied) }
     this.wakeup.openUnsafe()
   }
 
@@ -398,7 +401,7 @@ export class DivergenceCheck {
   /** Handles a request for this node's hashes at index `after`. If a hash is missing, the capture is repeated. */
   private handleRequest(after: Index): void {
     const hashes = this.hashes.get(after, this.options.id)
-    if (hashes.length > 0) this.reportHash({ after, hashes })
+    if (hashes.length > 0) this.reportHash({ after, hashes }, this.options.replay?.peers.evidence.ownServicesAt(after))
     const hasAll = hashes.length > 0 && this.inUse.every((id) => hashes.some(([machine]) => machine === id))
     if (hasAll || after === this.progress.own) return
     if (after >= this.lastApplied && (this.stop === never || after < this.captureAt)) {
@@ -407,21 +410,22 @@ export class DivergenceCheck {
     }
   }
 
-  private readonly hashStates = Effect.fnUntraced({ self: this }, function*({ after, meter, states }: Captured) {
+  private readonly hashStates = Effect.fnUntraced({ self: this }, function*({ after, meter, states, typed }: Captured) {
     const { generation, progress } = this
     this.lastHashed = after
     const hashing = Effect.forEach(states, ([machine, state]) => hashState(machine, state, meter, progress.isAwaited))
     const results = yield* progress.during(after, hashing, () => this.send({ hashing: after }))
     if (generation !== this.generation) return
     const hashes = results.filter((each) => each !== undefined)
+    const services = typed?.hashes && Object.entries(typed.hashes)
     // A report without hashes ends the wait of a member that expects one.
-    this.reportHash({ after, hashes, took: Math.ceil(meter.millis) })
-    this.reportToReplay(this.options.id, after, hashes, false)
+    this.reportHash({ after, hashes, took: Math.ceil(meter.millis) }, services)
+    this.reportToReplay(this.options.id, after, hashes, { isUnverified: false, services })
   })
 
-  private reportToReplay(from: NodeId, after: Index, hashes: Hashes, isUnverified: boolean): void {
+  private reportToReplay(from: NodeId, after: Index, hashes: Hashes, rest: Omit<Report, "hash">): void {
     const { replay } = this.options
-    replay?.peers.onReported(after, from, { hash: hashes.find(([id]) => id === replay.machine)?.[1], isUnverified })
+    replay?.peers.onReported(after, from, { hash: hashes.find(([id]) => id === replay.machine)?.[1], ...rest })
   }
 
   private recordHash(id: NodeId, { after, hashes, took = 0 }: HashReport, copies: ReadonlyArray<string>): void {
@@ -432,7 +436,7 @@ export class DivergenceCheck {
   }
 
   /** Records and broadcasts this node's hashes. */
-  private reportHash({ hashes: all, ...rest }: HashReport): void {
+  private reportHash({ hashes: all, ...rest }: HashReport, services: Report["services"]): void {
     const { copies } = this.marks
     this.recordHash(this.options.id, { ...rest, hashes: all }, copies)
     const hashes = all.filter(([machine]) => !this.quarantine.covers(machine))
@@ -442,7 +446,10 @@ export class DivergenceCheck {
     const state = hashes.find(([machine]) => machine === this.machines?.original())?.[1]
     // A message with neither `state` nor `parts` would be a request.
     const hasParts = this.options.machines !== undefined || state === undefined
-    const edits = this.options.replay?.isUnverified === true && { isUnverified: true }
+    const edits = {
+      ...(this.options.replay?.isUnverified === true && { isUnverified: true }),
+      ...(services && { services })
+    }
     this.send({ ...report, ...edits, ...(state !== undefined && { state }), ...(hasParts && { parts: hashes }) })
   }
 
@@ -484,7 +491,8 @@ export class DivergenceCheck {
       this.progress.onReport(from, after)
       this.recordHash(from, { after, hashes, took }, hashes === parts ? copies : isCopy ? hashes.map(([id]) => id) : [])
       this.recordHash(from, { after, hashes: this.quarantine.admit(from, outvoted) }, copies)
-      this.reportToReplay(from, after, hashes, read.value.isUnverified === true)
+      const { isUnverified = false, services } = read.value
+      this.reportToReplay(from, after, hashes, { isUnverified, services })
     }
     this.wakeup.openUnsafe()
   }

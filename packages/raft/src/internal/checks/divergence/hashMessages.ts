@@ -21,6 +21,8 @@ const Message = Schema.Struct({
   parts: Schema.optionalKey(Hashes),
   /** The hashes of states that a majority has outvoted. Only outvoted members use them; see `quarantine.ts`. */
   outvoted: Schema.optionalKey(Hashes),
+  /** The hash of each typed service, for `peerEvidence.ts`. Versions before 0.9.0 ignore this field. */
+  services: Schema.optionalKey(Hashes),
   took: Schema.optionalKey(Schema.Natural),
   isCopy: Schema.optionalKey(Schema.Boolean),
   copies: Schema.optionalKey(Schema.Array(Schema.String)),

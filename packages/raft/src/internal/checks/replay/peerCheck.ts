@@ -17,7 +17,7 @@ import type { Options as Config } from "../../../RaftConfig.ts"
 import { membersOf, respondingFollowers, silenceTimeout } from "../../machine/stateHolders.ts"
 import type { EngineClock } from "../../primitives/engineClock.ts"
 import type { EditedHandlers } from "./editedHandlers.ts"
-import { PeerEvidence, type Report } from "./peerEvidence.ts"
+import { type Answer, PeerEvidence, type Report, unconfirmedIn } from "./peerEvidence.ts"
 import * as Advice from "./replayAdvice.ts"
 import { afterPeers } from "./verdicts.ts"
 
@@ -115,7 +115,9 @@ export class PeerCheck {
 
   /** Must be called for each member's hash, including this node's. */
   onReported(index: Index, from: NodeId, report: Report): void {
-    this.evidence.add(index, from, report)
+    const { current, handlers } = this.options
+    const edited = report.services?.map(([id]) => id).filter((id) => handlers.hasRunIn(id))
+    this.evidence.add(index, from, from === current.state.id ? { ...report, edited } : report)
     this.hasReport.openUnsafe()
   }
 
@@ -171,29 +173,60 @@ export class PeerCheck {
   })
 
   private readonly checkPast = Effect.fnUntraced({ self: this }, function*(past: NonNullable<PeerCheck["past"]>) {
-    const { accepts, block, contradiction, current, handlers, onDifferent } = this.options
+    const { accepts, current, handlers } = this.options
     const { latest, since, unverified } = handlers
     if (accepts(since)) return handlers.trust(unverified)
     const answers = yield* this.collect(Math.max(past.caughtUpAt, latest))
     this.awaited = []
     past.end = current.state.commit
-    if (answers === undefined) return
+    if (answers !== undefined) yield* this.decide(answers, unverified, since)
+  })
+
+  private readonly decide = Effect.fnUntraced({ self: this }, function*(
+    answers: ReadonlyArray<Answer>,
+    unverified: ReadonlyArray<string>,
+    since: Index
+  ) {
+    const { block, contradiction, handlers, onDifferent } = this.options
     const verdict = afterPeers(answers, { expectsMore: false, contradiction: contradiction() })
     if (verdict._tag === "Trust") return handlers.trustUpTo(verdict.answer.index)
     if (verdict._tag === "BlockEdited") return onDifferent(verdict.answer.index)
     if (verdict._tag === "BlockContradicted") return block(verdict.reason)
-    yield* verdict._tag === "ServeUnchecked"
-      ? Effect.logWarning(Advice.unchecked(unverified, since))
-      : Effect.logInfo(Advice.incomparable(unverified, since))
+    const services = unconfirmedIn(answers)
+    if (verdict._tag === "ServeUnchecked") yield* Effect.logWarning(Advice.unchecked(unverified, since))
+    else if (services === undefined) yield* Effect.logInfo(Advice.incomparable(unverified, since))
+    else if (services.length > 0) yield* Effect.logWarning(Advice.unconfirmed(services, since))
     handlers.trust(unverified)
   })
 
+  /**
+   * Beside members with another schema, no quorum may ever agree on the whole state. Completes once the services were
+   * compared separately at or after `index`, and one member has confirmed them or all that respond have answered.
+   */
+  private readonly awaitServices = Effect.fnUntraced({ self: this }, function*(index: Index) {
+    while (true) {
+      const answers = this.evidence.answersFrom(index)
+      const missing = this.others.filter((id) => !answers.some(({ from }) => from === id))
+      const isDecided = answers.some(({ result }) => result === "Equal") ||
+        !this.responding.some((id) => missing.includes(id))
+      if (isDecided && unconfirmedIn(answers) !== undefined) return "Separately" as const
+      for (const id of missing) this.options.applier().ping(id)
+      this.hasReport.closeUnsafe()
+      yield* Effect.andThen(Effect.timeoutOption(this.hasReport.await, pollInterval), Effect.yieldNow)
+    }
+  })
+
   private readonly checkFirstCalls = Effect.gen({ self: this }, function*() {
-    const { applier, config, handlers, handlers: { latest, unverified } } = this.options
+    const { accepts, applier, config, handlers, handlers: { latest, since, unverified } } = this.options
     const limit = Math.min(this.holdMillisLeft, config.requestTimeout / 2)
-    const [held, result] = yield* Effect.timed(Effect.timeoutOption(applier().awaitAgreement(latest), limit))
+    const compared = Effect.raceFirst(applier().awaitAgreement(latest), this.awaitServices(latest))
+    const [held, result] = yield* Effect.timed(Effect.timeoutOption(compared, limit))
     this.holdMillisLeft = Math.max(0, this.holdMillisLeft - Duration.toMillis(held))
     if (applier().isBlocked()) return
+    const answers = this.evidence.answersFrom(latest)
+    // A snapshot or the divergence check may have settled the question in the meantime.
+    const isOpen = Option.getOrUndefined(result) !== true && handlers.since <= latest && !accepts(since)
+    if (isOpen && unconfirmedIn(answers) !== undefined) return yield* this.decide(answers, unverified, since)
     if (Option.isSome(result)) return handlers.trust(unverified)
     if (handlers.unverified.length > 0) yield* Effect.logInfo(Advice.uncompared(handlers.unverified))
     handlers.trust()

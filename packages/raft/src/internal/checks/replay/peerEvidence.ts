@@ -7,6 +7,10 @@ export interface Report {
   readonly hash: string | undefined
   /** Whether the sender has run an edited handler that has not matched a hash yet. */
   readonly isUnverified: boolean
+  /** The hash of each of the application's services. Versions before 0.9.0 send none. */
+  readonly services?: ReadonlyArray<readonly [id: string, hash: string]> | undefined
+  /** In this node's own report, the services in which an unverified handler has run. */
+  readonly edited?: ReadonlyArray<string> | undefined
 }
 
 /**
@@ -17,15 +21,41 @@ export interface Answer {
   readonly from: NodeId
   readonly index: Index
   readonly result: "Equal" | "Different" | "EqualUnverified" | "DifferentUnverified" | "Incomparable"
+  /** Present if the services were compared separately: the edited ones that no member has confirmed at this index. */
+  readonly unconfirmed?: ReadonlyArray<string>
 }
 
 /** For how many indexes the reports are kept. A slow member reports long after the others. */
 const maxIndexes = 64
 
-const resultOf = (own: Report, { hash, isUnverified }: Report): Answer["result"] => {
-  if (own.hash === undefined || hash === undefined || formOf(own.hash) !== formOf(hash)) return "Incomparable"
-  if (isUnverified) return own.hash === hash ? "EqualUnverified" : "DifferentUnverified"
-  return own.hash === hash ? "Equal" : "Different"
+const resultOf = (isEqual: boolean, { isUnverified }: Report): Answer["result"] => {
+  if (isUnverified) return isEqual ? "EqualUnverified" : "DifferentUnverified"
+  return isEqual ? "Equal" : "Different"
+}
+
+/** Sorts the services that both members run with the same state schema. */
+const compareServices = (own: Report, peer: Report) => {
+  const theirs = new Map(peer.hash === undefined ? [] : peer.services)
+  const comparable = (own.services ?? []).filter(([id, hash]) => formOf(theirs.get(id) ?? "") === formOf(hash))
+  return {
+    equal: comparable.flatMap(([id, hash]) => theirs.get(id) === hash ? [id] : []),
+    different: comparable.flatMap(([id, hash]) => theirs.get(id) === hash ? [] : [id])
+  }
+}
+
+/**
+ * Compares the whole states if possible, because their hashes also cover the stored replies. After a deploy that has
+ * changed one schema, or the list of services, it compares each service. `confirmed` are the services that match a
+ * verified member's, so a peer that differs in one of them is itself at fault.
+ */
+const compare = (own: Report, peer: Report, confirmed: ReadonlySet<string>): Pick<Answer, "result" | "unconfirmed"> => {
+  if (own.hash === undefined || peer.hash === undefined) return { result: "Incomparable" }
+  if (formOf(own.hash) === formOf(peer.hash)) return { result: resultOf(own.hash === peer.hash, peer) }
+  if (own.services === undefined || peer.services === undefined) return { result: "Incomparable" }
+  const [{ different, equal }, { edited = [] }] = [compareServices(own, peer), own]
+  const unconfirmed = edited.filter((id) => !confirmed.has(id))
+  if (different.some((id) => !confirmed.has(id))) return { result: resultOf(false, peer), unconfirmed }
+  return { result: edited.every((id) => equal.includes(id)) ? resultOf(true, peer) : "Incomparable", unconfirmed }
 }
 
 export class PeerEvidence {
@@ -46,10 +76,15 @@ export class PeerEvidence {
     return [...this.reports].flatMap(([index, reports]) => {
       const own = reports.get(this.id)
       if (index < first || own === undefined) return []
-      return [...reports].flatMap(([from, report]) =>
-        from === this.id ? [] : { from, index, result: resultOf(own, report) }
-      )
+      const peers = [...reports].filter(([from]) => from !== this.id)
+      const confirmed = new Set(peers.flatMap(([, peer]) => peer.isUnverified ? [] : compareServices(own, peer).equal))
+      return peers.map(([from, peer]) => ({ from, index, ...compare(own, peer, confirmed) }))
     })
+  }
+
+  /** The service hashes that this node has reported at `index`. */
+  ownServicesAt(index: Index): Report["services"] {
+    return this.reports.get(index)?.get(this.id)?.services
   }
 
   /** Whether this node has failed to hash its state, at or after `first`. */
@@ -65,4 +100,10 @@ export class PeerEvidence {
       index >= first && [...reports].some(([from, report]) => from !== this.id && report.isUnverified === isUnverified)
     )
   }
+}
+
+/** The edited services that none of these answers confirms; undefined unless services were compared separately. */
+export const unconfirmedIn = (answers: ReadonlyArray<Answer>): ReadonlyArray<string> | undefined => {
+  const [first, ...rest] = answers.flatMap(({ unconfirmed }) => unconfirmed === undefined ? [] : [unconfirmed])
+  return first?.filter((id) => rest.every((ids) => ids.includes(id)))
 }

@@ -54,6 +54,10 @@ export const incomparable = (handlers: Names, since: Index): string =>
   `the code of ${handlers.join(", ")} has changed. Its commands from entry ${since} on are not compared, because ` +
   "no member with the same state schema can confirm them"
 
+export const unconfirmed = (services: Names, since: Index): string =>
+  `the code of ${services.join(", ")} has changed. Its commands from entry ${since} on are not compared, because no ` +
+  "member with the same state schema can confirm them. If they now have other results, start the previous version"
+
 export const uncompared = (handlers: Names): string =>
   `the code of ${handlers.join(", ")} has changed. It has applied only new commands, so their replies no longer wait ` +
   "for a comparison"

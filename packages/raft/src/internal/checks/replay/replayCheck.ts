@@ -326,9 +326,10 @@ export class ReplayCheck {
     this.options.alarms.resolve("replay", this.options.current.state.id)
   }
 
-  /** Must be called right after the divergence check has captured the state. */
-  onCaptured(index: Index): void {
+  /** Must be called right after the divergence check has captured the state. Returns that capture. */
+  onCaptured(index: Index): ReplayTrace["latest"] {
     if (this.stop === never) this.captures = [...this.captures.slice(1 - maxCaptures), [index, this.trace.latest]]
+    return this.trace.latest
   }
 
   /** Must be called when this node is outvoted or tied. */

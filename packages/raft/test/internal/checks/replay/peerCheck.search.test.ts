@@ -153,10 +153,9 @@ describe("three members", () => {
     assert.strictEqual(yield* n1.total, 200)
   })
 
-  test("log no warning when a migration's first member has missed a command", function*(n1, n2) {
+  test("name the service in a warning when a migration's first member has missed a command", function*(n1, n2) {
     yield* Effect.all([n1.snapshot, n1.stop, settle, n2.charge, n1.start(boxed(0)), readyWithin(n1, 2000)])
-    assert.notMatch(n1.host.warnings, /has changed/)
-    assert.match(n1.host.log, /are not compared/)
+    assert.match(n1.host.warnings, /app\/Billing has changed.*are not compared/)
   })
 
   for (const how of ["stop", "kill"] as const) {

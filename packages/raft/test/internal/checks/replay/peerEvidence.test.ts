@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { PeerEvidence } from "../../../../src/internal/checks/replay/peerEvidence.ts"
+import { PeerEvidence, type Report, unconfirmedIn } from "../../../../src/internal/checks/replay/peerEvidence.ts"
 
 const report = (hash: string | undefined, isUnverified = false) => ({ hash, isUnverified })
 const own = report("a 8 1", true)
@@ -41,4 +41,22 @@ it("a slow peer's report still counts after many checks, and the oldest are forg
   for (let index = 1; index <= 200; index++) evidence.add(index, "n1", own)
   for (const index of [1, 150, 200]) evidence.add(index, "n2", report(own.hash))
   assert.deepStrictEqual(evidence.answersFrom(1).map(({ index }) => index), [150, 200])
+})
+
+const reshaped = (services: Record<string, string>) => ({ ...report("b 8 1"), services: Object.entries(services) })
+
+it.each<[string, Array<Report>, Array<string>, Array<string> | undefined]>([
+  ["lacks an unedited service", [reshaped({ A: "a 1", B: "b 1" })], ["Equal"], []],
+  ["lacks an edited service", [reshaped({ A: "a 1" })], ["Incomparable"], ["B"]],
+  ["differs beside another schema", [reshaped({ A: "a 2", B: "x 1" })], ["Different"], ["A", "B"]],
+  ["is unverified", [{ ...reshaped({ A: "a 1", B: "b 1" }), isUnverified: true }], ["EqualUnverified"], ["A", "B"]],
+  ["is outvoted", [{ ...reshaped({ A: "a 2" }), hash: undefined }], ["Incomparable"], undefined],
+  ["sends no service hashes", [report("b 8 1")], ["Incomparable"], undefined],
+  ["alone differs", [reshaped({ A: "a 2" }), reshaped({ A: "a 1" })], ["Incomparable", "Incomparable"], ["B"]]
+])("compares each service with a peer that %s", (_, peers, results, unconfirmed) => {
+  const evidence = new PeerEvidence("n1")
+  evidence.add(5, "n1", { ...reshaped({ A: "a 1", B: "b 1", C: "c 1" }), ...own, edited: ["A", "B"] })
+  for (const [at, peer] of peers.entries()) evidence.add(5, `n${at + 2}`, peer)
+  const answers = evidence.answersFrom(5)
+  assert.deepStrictEqual([answers.map(({ result }) => result), unconfirmedIn(answers)], [results, unconfirmed])
 })
