@@ -6,8 +6,16 @@
  *     requests ───┘     ▲                    └─► applier ─► StateMachine, then the callers
  *                       └───── persisted, applied, unsent ─────┘
  *
- * Each iteration drains all pending inputs, so one disk write and one message per member serve many inputs. An
- * iteration is synchronous: no other code runs in the middle of it.
+ * Each iteration drains all pending inputs, so one disk write and one message per member serve many inputs.
+ *
+ * An iteration is synchronous, and iterations never nest, but **the application runs inside them**. Completing a
+ * request resumes its caller immediately, which saves a trip through the scheduler. The code after
+ * `yield* counter.Add()` can therefore run below `iterate`, until it next suspends. It may read the status, queue or
+ * interrupt requests, and begin to stop the node. A module must leave its queues consistent before it resumes a caller,
+ * and expect them to have changed afterwards.
+ *
+ * Only the engine's step runs without callers. Before or after it, `EngineState.change` may replace the state, under
+ * the same invariants.
  */
 import * as Effect from "effect/Effect"
 import type { Input } from "../../engine/data/Input.ts"
@@ -19,28 +27,18 @@ import { Fatal } from "../../RaftError.ts"
 import type { EngineClock } from "../primitives/engineClock.ts"
 import { SerialTasks } from "../primitives/serialTasks.ts"
 import { DiskStall } from "./diskStall.ts"
+import type { EngineState } from "./engineState.ts"
 import * as Outputs from "./outputs.ts"
-import * as RecoveryConflict from "./recoveryConflict.ts"
 import { routingOf } from "./requests/leaderRouting.ts"
 import type { Timer } from "./timer.ts"
 
-/**
- * The node's current engine state. The loop replaces it in each iteration, and `peerHandshake.ts` adds peer metadata
- * between iterations. Once the node runs, all other modules only read it.
- */
-export interface Current {
-  state: State
-}
-
 export interface Options extends Outputs.Parts {
-  readonly current: Current
+  readonly current: EngineState
   /** The outputs that `Engine.start` returned. */
   readonly first: ReadonlyArray<Output>
-  /** `Engine.stepAll`, which may also write a journal. */
-  readonly step: typeof Engine.stepAll
   readonly clock: EngineClock
   readonly timer: Timer
-  /** Called with each new state, before any of its outputs are executed. */
+  /** Called after each step, before any of its outputs are executed. */
   readonly onState: () => void
   /** How long one batch of writes may take before a disk stall is reported to the engine, in milliseconds. */
   readonly maxDiskStall: number
@@ -70,12 +68,10 @@ const gather = (state: State, now: number, stall: DiskStall, options: Options): 
   return inputs
 }
 
-const step = (options: Options, state: State, inputs: ReadonlyArray<Input>): Next => {
-  try {
-    return options.step(state, inputs)
-  } catch (error) {
-    throw RecoveryConflict.withAdvice(error, state, inputs)
-  }
+const onClockJump = ({ commands, current, operations, reads }: Options, millis: number): void => {
+  current.change((state) => Engine.sleep(state, millis))
+  // The wall clock may merely have been set forward, so do not count the jump against request timeouts.
+  for (const { callers } of [commands, reads, operations]) callers.postpone(millis)
 }
 
 /** Runs the node until something fails. */
@@ -91,7 +87,6 @@ export const run = (options: Options): Effect.Effect<never, Fatal> => {
 
   const execute = (now: number, [after, outputs]: Next): void => {
     tail.release(after.durability.durable, Engine.unwanted(after))
-    current.state = after
     onState()
     for (const output of outputs) Outputs.perform(output, options, now, after)
     // Start the write before the state machine runs, because other nodes may be waiting for the write.
@@ -99,14 +94,16 @@ export const run = (options: Options): Effect.Effect<never, Fatal> => {
     applier.start()
   }
 
+  const trackCommit = (state: State): State => applier.guard.tiedState.trackCommit(state)
+
   const iterate = (): Effect.Effect<void> => {
     const now = clock.now()
     const asleep = clock.slept - slept
     slept = clock.slept
-    const before = applier.guard.tiedState.trackCommit(Engine.sleep(current.state, asleep))
-    // The wall clock may merely have been set forward, so do not count the jump against request timeouts.
-    if (asleep > 0) { for (const { callers } of [commands, reads, operations]) callers.postpone(asleep) }
-    execute(now, step(options, before, gather(before, now, stall, options)))
+    if (asleep > 0) onClockJump(options, asleep)
+    current.change(trackCommit)
+    const before = current.state
+    execute(now, current.step(gather(before, now, stall, options)))
     const { state } = current
     commands.endIteration(now, state)
     // Requests that were waiting for a leader are submitted in the next iteration.

@@ -36,7 +36,7 @@ const raise = Effect.fnUntraced(function*({ config, current, inbox }: NodeContex
   const rejection = isAppended ? undefined : rejectionOf(current.state)
   if (rejection !== undefined) return yield* Effect.fail(rejection)
   const setTarget = (level: number) => {
-    current.state = Finalization.setTarget(current.state, level)
+    current.change((state) => Finalization.setTarget(state, level))
     inbox.wake()
   }
   yield* Effect.addFinalizer(() => Effect.sync(() => setTarget(config.featureLevel ?? 0)))

@@ -10,7 +10,7 @@ import { StateMachine } from "../../StateMachine.ts"
 import type { OperatorStore } from "../alarms/operatorStore.ts"
 import { Current as CurrentFeed } from "../commands/changes/changeNotifier.ts"
 import { hosted } from "../commands/services/serviceList.ts"
-import type { Current } from "../driver/loop.ts"
+import type { Current } from "../driver/engineState.ts"
 import type { PeerHandshake } from "../driver/peers/peerHandshake.ts"
 import { firstIn } from "../primitives/serviceCapabilities.ts"
 

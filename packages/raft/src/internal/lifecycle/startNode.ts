@@ -30,6 +30,7 @@ import { OperatorStore } from "../alarms/operatorStore.ts"
 import * as StateFiles from "../alarms/stateFiles.ts"
 import type { Proposals } from "../commands/proposals.ts"
 import * as Deduplicate from "../commands/sessions/deduplicate.ts"
+import { EngineState } from "../driver/engineState.ts"
 import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
 import * as LogReads from "../driver/logReads.ts"
@@ -253,8 +254,9 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const config = configFor(yield* StateMachine, yield* RaftConfig)
   const clock = new EngineClock(yield* Clock.Clock)
   const { snapshotAt, started: [state, first], watchDisk, ...kept } = yield* recover(options, config, clock)
-  const current: Loop.Current = { state: setTarget(state, config.featureLevel ?? 0) }
   const inbox = new Inbox(config.maxInbox, config.maxTailBytes)
+  const current = new EngineState(state, inbox.wake, yield* stepOf)
+  current.change((state) => setTarget(state, config.featureLevel ?? 0))
   const tail = new LogCache(config.maxTailBytes)
   const activity = new Counters(snapshotAt)
   const spans = yield* NodeSpans.make(CallSpans.attributesOf(options))
@@ -279,9 +281,8 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const warnIfPaused = ProcessPauses.warnIfPaused({ current, hasBlockedLoopSince: applier.hasBlockedLoopSince })
   const timer = yield* Timer.make(clock, inbox.wake, warnIfPaused)
   const onState = () => handshake.advertisePast(connection)
-  const step = yield* stepOf
   const { onIteration } = publisher
-  const loop = Loop.run({ ...context, ...parts, step, first, timer, maxDiskStall, onState, onIteration })
+  const loop = Loop.run({ ...context, ...parts, first, timer, maxDiskStall, onState, onIteration })
 
   const onStop = Effect.fnUntraced(function*(reason: Fatal) {
     for (const { callers } of [commands, reads, operations]) callers.stop(reason)

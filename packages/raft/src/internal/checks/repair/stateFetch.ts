@@ -25,7 +25,7 @@ export interface Parts {
   readonly typed: TypedState
   readonly peers: PeerSnapshots
   readonly exporter: Pick<SnapshotExport, "chunkLimit">
-  readonly current: { state: State }
+  readonly current: { readonly state: State }
   readonly record: Pick<OperatorStore, "flush">
 }
 

@@ -85,7 +85,9 @@ export class TiedState {
         tiedCommit: { index: commit, term: Log.termAt(log, commit) }
       })
     }
-    return this.waitingSince === undefined ? state : learnCommit(state, this.storedCommit, log.last)
+    // A late chunk can reach a node that has since been elected, and a leader commits only through a quorum.
+    const awaitsReplay = this.waitingSince !== undefined && state.role._tag === "Follower"
+    return awaitsReplay ? learnCommit(state, this.storedCommit, log.last) : state
   }
 
   /** 0 if the log lacks the stored position, or if a disaster recovery may have dropped it. */

@@ -9,7 +9,7 @@ import * as Log from "../../../engine/data/Log.ts"
 import { type Member, reachable } from "../../../engine/data/membership/Membership.ts"
 import type { State } from "../../../engine/data/State.ts"
 import type { Connection } from "../../../Transport.ts"
-import type { Current } from "../loop.ts"
+import type { Current } from "../engineState.ts"
 
 export interface Contacts {
   /** Must be called when the membership or `successors` has changed. */

@@ -17,7 +17,7 @@ import { isLeader, type Leader, type State } from "../../../engine/data/State.ts
 import type { Fatal } from "../../../RaftError.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { OperatorStore } from "../../alarms/operatorStore.ts"
-import type { Current } from "../../driver/loop.ts"
+import type { Current } from "../../driver/engineState.ts"
 import * as JsonChannel from "../../primitives/jsonChannel.ts"
 
 /** A lifecycle event of a member, or a change made by an operator. */

@@ -18,7 +18,7 @@ import type { Handle, State } from "../../../engine/data/State.ts"
 import * as Explain from "../../../engine/Explain.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { OperatorStore } from "../../alarms/operatorStore.ts"
-import type { Current } from "../../driver/loop.ts"
+import type { Current } from "../../driver/engineState.ts"
 import * as JsonChannel from "../../primitives/jsonChannel.ts"
 
 /** A change of leader. */

@@ -5,17 +5,21 @@ import { Clock, Effect } from "effect"
 import * as Text from "effect-raft/shared/Text"
 import type { Notes } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import type { State } from "../../../../src/engine/data/State.ts"
 import { DivergenceCheck } from "../../../../src/internal/checks/divergence/divergenceCheck.ts"
+import { EngineState } from "../../../../src/internal/driver/engineState.ts"
 import { PeerHandshake } from "../../../../src/internal/driver/peers/peerHandshake.ts"
 import { EngineClock } from "../../../../src/internal/primitives/engineClock.ts"
 import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
 import { described, membership, node } from "../../../fixtures/Nodes.ts"
 
+const holding = (state: State) => new EngineState(state, () => assert.fail("an invariant was violated"))
+
 const peer = (id: string) => ({ id, incarnation: 7, attributes: { "effect-raft": "1 500 lock" } })
 
 describe("a node with many peers", () => {
   it("remembers all members and the most recent non-members", () => {
-    const current = { state: node() }
+    const current = holding(node())
     const handshake = new PeerHandshake(current, () => {}, {}, 1, ["lock"])
     for (const id of ["n2", "n3"]) assert.isUndefined(handshake.judge(peer(id), true))
     for (let n = 1; n <= 1000; n++) handshake.judge(peer(`unknown ${n}`), false)
@@ -28,7 +32,7 @@ describe("a node with many peers", () => {
 
   it("uses the capabilities from each member's latest handshake, and none before the first", () => {
     const members = described({ n1: {}, n2: { incarnation: 7 } })
-    const handshake = new PeerHandshake({ state: node({ membership: members, terms: [1] }) }, () => {}, {}, 1, [
+    const handshake = new PeerHandshake(holding(node({ membership: members, terms: [1] })), () => {}, {}, 1, [
       "lock"
     ])
     assert.deepStrictEqual(handshake.common, [])
@@ -40,14 +44,14 @@ describe("a node with many peers", () => {
 
   it("wakes the loop only if a handshake has new information", () => {
     let wakeups = 0
-    const handshake = new PeerHandshake({ state: node() }, () => void wakeups++, {}, 1, [])
+    const handshake = new PeerHandshake(holding(node()), () => void wakeups++, {}, 1, [])
     const seen = [1, 2].map(() => (handshake.judge(peer("n2"), true), wakeups))
     assert.deepStrictEqual(seen, [1, 1])
   })
 
   it("omits its own metadata if the user's attributes take up all the space", () => {
     const attributesOf = (size: number) =>
-      new PeerHandshake({ state: node() }, () => {}, { a: "x".repeat(size) }, 1, []).attributes
+      new PeerHandshake(holding(node()), () => {}, { a: "x".repeat(size) }, 1, []).attributes
     assert.deepStrictEqual([4000, 4090].map((size) => Object.keys(attributesOf(size))), [["a", "effect-raft"], ["a"]])
   })
 
@@ -55,7 +59,7 @@ describe("a node with many peers", () => {
     const capabilities = ["effect-raft/normalized-states", "-effect-raft/exact-types", "app/A+due"]
     for (let size = 3900; size <= 4090; size++) {
       const given = { a: "x".repeat(size), "effect-raft/commands": "{}", "effect-raft/required": "{}" }
-      const { attributes, warnings } = new PeerHandshake({ state: node() }, () => {}, given, 1, capabilities)
+      const { attributes, warnings } = new PeerHandshake(holding(node()), () => {}, given, 1, capabilities)
       const words = (attributes["effect-raft"] ?? "").split(" ").map(decodeURIComponent)
       assert.isUndefined(Handshake.fault({ attributes, cluster: "raft", incarnation: 1, node: "n1" }))
       if (size <= 4041) assert.includeMembers(words, ["1", "app/A+due"])
@@ -65,7 +69,7 @@ describe("a node with many peers", () => {
   })
 
   it("retains no memory for evicted peers", () => {
-    const handshake = new PeerHandshake({ state: node() }, () => {}, {}, 1, ["lock", "queue"])
+    const handshake = new PeerHandshake(holding(node()), () => {}, {}, 1, ["lock", "queue"])
     const connect = (from: number, to: number) => {
       for (let each = from; each <= to; each++) handshake.judge(peer(`${each} ${"x".repeat(200)}`), false)
       collectGarbage()
@@ -78,7 +82,7 @@ describe("a node with many peers", () => {
   it("retains no memory for rejected peers", () => {
     const initialMembership = { ...membership(["n1", "n2", "n3"]), format: 1 as const, origin: 5 }
     const handshake = new PeerHandshake(
-      { state: node({ membership: initialMembership, terms: [1] }) },
+      holding(node({ membership: initialMembership, terms: [1] })),
       () => {},
       {},
       1,
