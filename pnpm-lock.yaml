@@ -166,6 +166,9 @@ importers:
 
   examples/counter:
     dependencies:
+      '@effect-raft/node':
+        specifier: workspace:^
+        version: link:../../packages/node
       '@effect-raft/storage':
         specifier: workspace:^
         version: link:../../packages/storage

@@ -1,10 +1,10 @@
 /**
  * Runs three counter nodes in one process, on in-memory storage and an in-memory network.
  *
- * Every node accepts commands, even during the first election. All three converge on the same total.
- *
- * The layers are chosen by hand, so that the nodes share one in-memory network. An application uses `RaftNode.layer`.
+ * Every node accepts commands, and all three converge on the same total. Without the options `storage` and `transport`,
+ * a node stores its log in `directory`, and the members' addresses are those of TCP.
  */
+import { RaftNode } from "@effect-raft/node"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Context, Effect, Layer, Random, Schedule } from "effect"
 import * as Logging from "effect-raft/Logging"
@@ -19,14 +19,18 @@ const members = ids.map((id) => ({ id, address: id }))
 /** Starts a node with its own storage, on the shared network. */
 const node = (id: string) =>
   Layer.build(
-    Counter.layer({ id, bootstrap: { members } }).pipe(
-      Layer.provide(Layer.fresh(MemoryStorage.layer)),
-      Layer.provide(MemoryNetwork.layerTransport)
-    )
+    RaftNode.layer([Counter.layer], {
+      id,
+      members,
+      directory: `data/counter-${id}`,
+      storage: Layer.fresh(MemoryStorage.layer),
+      transport: MemoryNetwork.layerTransport
+    })
   ).pipe(Effect.map((services) => Context.get(services, Counter)))
 
 const program = Effect.gen(function*() {
-  const nodes = yield* Effect.forEach(ids, node)
+  // The nodes start together, because each waits for a quorum.
+  const nodes = yield* Effect.forEach(ids, node, { concurrency: "unbounded" })
   for (const amount of [1, 2, 3, 4]) {
     const counter = yield* Random.choice(nodes)
     yield* Console.log(`adding ${amount} makes ${yield* counter.Add({ amount })}`)
