@@ -45,11 +45,12 @@ const start = Effect.fnUntraced(function*(options: Partial<Raft.Options> = {}) {
 
 const vase = JSON.stringify({ title: "vase" })
 
-it.effect("a row that is read, edited and written back cannot lose its secret", () =>
+it.effect("a row that is read, edited and written back cannot lose a hidden value", () =>
   WorkCluster.run(Effect.gen(function*() {
     const { reject, reply } = yield* start()
     const { draft } = yield* reply("List", vase, "--write")
     yield* reject(/token: .*--show-secrets/, "List", JSON.stringify({ ...draft, title: "urn" }), "--write")
+    yield* reject(/title: .*export/, "List", JSON.stringify({ title: "<too large to show>" }), "--write")
     assert.deepStrictEqual(yield* reply("Ids"), [1])
   })))
 

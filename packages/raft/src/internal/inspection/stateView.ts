@@ -2,6 +2,7 @@
 import type * as Schema from "effect/Schema"
 import * as Json from "../../shared/Json.ts"
 import * as Text from "../../shared/Text.ts"
+import * as Placeholders from "../primitives/placeholders.ts"
 import { lengthOf } from "../service/snapshot/streamingEncoder.ts"
 import type { Steps } from "../sortedMap/bulkLoad.ts"
 import type { Key } from "../sortedMap/keyOrder.ts"
@@ -23,7 +24,7 @@ const summarizing: Abridgement = {
     const count = size()
     return count > limits.maxNestedRows ? `"<${kind} of ${count} rows>"` : undefined
   },
-  replaceLeaf: (value) => lengthOf(value, maxLeafLength) >= maxLeafLength ? `"<too large to show>"` : undefined
+  replaceLeaf: (value) => lengthOf(value, maxLeafLength) >= maxLeafLength ? `"${Placeholders.tooLarge}"` : undefined
 }
 
 /** Converts values to JSON until their total size exceeds a limit. */

@@ -8,9 +8,9 @@ import { isInternal } from "../../../shared/InternalCommands.ts"
 import * as Json from "../../../shared/Json.ts"
 import { lineOf } from "../../primitives/defects.ts"
 import { unknownName } from "../../primitives/nearestName.ts"
+import * as Placeholders from "../../primitives/placeholders.ts"
 import { isTooDeep, tooDeep } from "../../service/codec/depthLimit.ts"
 import { jsonAstOf, objectTypesOf, typesAt } from "../../service/codec/payloadEncoder.ts"
-import { placeholderPaths } from "../../service/codec/redactedJson.ts"
 import * as StrictDecoder from "../../service/codec/strictDecoder.ts"
 import { callable } from "../../service/commandVersions.ts"
 import * as JsonDefaults from "../../service/defaults/jsonDefaults.ts"
@@ -26,8 +26,6 @@ const fieldsAt = (root: SchemaAST.AST, path: ReadonlyArray<string>): ReadonlyArr
     .flatMap((type) => type._tag === "Objects" ? type.propertySignatures.map(({ name }) => String(name)) : [])
 
 const unexpected = "the field is unknown"
-
-const hiddenSecret = "this is the placeholder of a hidden secret. Pass the real value, which --show-secrets prints"
 
 const at = (path: ReadonlyArray<string>, text: string) => path.length === 0 ? text : `${path.join(".")}: ${text}`
 
@@ -58,9 +56,9 @@ const complete = Effect.fnUntraced(function*({ payload, payloadSchema, prune }: 
   if (prune !== undefined && prune(given) !== given) {
     return yield* Effect.fail([unknownName("field", Object.keys(Object(given))[0] ?? "", [])])
   }
-  // An operator reads a row, edits one field and writes the row back, which would overwrite each of its secrets.
-  const hidden = placeholderPaths(payloadSchema, given).slice(0, maxProblems)
-  if (hidden.length > 0) return yield* Effect.fail(hidden.map((path) => at(path, hiddenSecret)))
+  // An operator reads a row, edits one field and writes the row back, which would overwrite each hidden value.
+  const hidden = Placeholders.findIn(given).slice(0, maxProblems)
+  if (hidden.length > 0) return yield* Effect.fail(hidden.map(({ advice, path }) => at(path, advice)))
   const json = yield* Effect.orDie(JsonDefaults.apply(payloadSchema.ast, given))
   return yield* Effect.try({
     // The JSON is encoded again, because members in different time zones would read "2030-01-01 12:00" differently.

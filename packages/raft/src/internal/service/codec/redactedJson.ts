@@ -7,14 +7,13 @@ import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
+import * as Placeholders from "../../primitives/placeholders.ts"
 import { changed, withoutDefault } from "./decodingDefault.ts"
 import { someOf } from "./encodedOption.ts"
 import { classFieldsOf, idOf, partsOf, someLinked } from "./schema/schemaAst.ts"
 import { lossless } from "./uncheckedCodec.ts"
 
 type AST = SchemaAST.AST
-
-const placeholderText = "<redacted>"
 
 const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
 
@@ -37,7 +36,7 @@ const placeholderFor = (ast: AST): AST => {
       Schema.link<unknown>()(Schema.String, {
         // An operator may look up a row whose key is a secret.
         decode: SchemaGetter.transform((text) => Redacted.make(text)),
-        encode: SchemaGetter.transform(() => placeholderText)
+        encode: SchemaGetter.transform(() => Placeholders.secret)
       })
   })
   return changed(placeholder.ast, { context: ast.context })
@@ -86,13 +85,3 @@ const codecOf = memoize((ast: AST) => lossless(schemaOf(hiding(ast))))
 
 /** Encodes a decoded value as a JSON value, with its `Redacted` values hidden. Throws if it does not fit the schema. */
 export const encode = (schema: { readonly ast: AST }, value: unknown): unknown => codecOf(schema.ast).encode(value)
-
-const placeholdersIn = (json: unknown, path: ReadonlyArray<string>): ReadonlyArray<ReadonlyArray<string>> => {
-  if (json === placeholderText) return [path]
-  if (typeof json !== "object" || json === null) return []
-  return Object.entries(json).flatMap(([key, value]) => placeholdersIn(value, [...path, key]))
-}
-
-/** The paths at which JSON has the placeholder. If the schema has no secrets, the placeholder is ordinary text. */
-export const placeholderPaths = (schema: { readonly ast: AST }, json: unknown) =>
-  hasRedacted(schema.ast) ? placeholdersIn(json, []) : []
