@@ -29,7 +29,7 @@ export const timeEdits: ReadonlyArray<Row> = [
   {
     name: "checkpoint-omits-the-last-ticks",
     file: "raft/replayCheck.ts",
-    find: "this.isAlone && this.handlers.hasDue",
+    find: "this.isAlone && Handlers.hasDue(this.state.setup)",
     replace: "false",
     removes: "lets an idle sole node roll `onDue` back",
     test: "packages/raft/test/internal/service/dueHandlers.versions.search.test.ts"

@@ -21,7 +21,8 @@ import { type ApplierControl, type Parts as RebuildParts, Rebuild } from "./repa
 import { type Options as RequiredOptions, RequiredSnapshot } from "./repair/requiredSnapshot.ts"
 import { type Parts as FetchParts, StateFetch } from "./repair/stateFetch.ts"
 import { type Options as TiedOptions, TiedState } from "./repair/tiedState.ts"
-import type { Control as ReplayControl, ReplayCheck } from "./replay/replayCheck.ts"
+import { type Options as ReplayOptions, ReplayCheck } from "./replay/replayCheck.ts"
+import type { Host } from "./replay/replayHost.ts"
 import { type Facts, type ServingStatus, trackStatus } from "./servingStatus.ts"
 
 export interface Options extends Pick<RequiredOptions, "takeSnapshot"> {
@@ -39,7 +40,7 @@ export interface Options extends Pick<RequiredOptions, "takeSnapshot"> {
   /** Wakes the loop. */
   readonly wake: () => void
   /** Undefined if the node runs no typed services of the application. */
-  readonly replay?: ReplayCheck | undefined
+  readonly replay?: ReplayOptions | undefined
   /** Undefined if the state machine has no automatic repair. */
   readonly rebuild?: RebuildParts | undefined
   /** Undefined if the node has no typed services. */
@@ -51,7 +52,7 @@ interface Applier extends Omit<ApplierControl, "isDiverged"> {
   readonly wake: () => void
 }
 
-export class StateGuard implements Facts {
+export class StateGuard implements Facts, Host {
   private readonly options: Options
   private readonly log: StateMachineLog
   private readonly applier: Applier
@@ -71,11 +72,11 @@ export class StateGuard implements Facts {
   readonly status: () => ServingStatus = trackStatus(this)
 
   constructor(options: Options, log: StateMachineLog, applier: Applier) {
-    const { alarms, clock, fetch, lastAtStart, machine, others, rebuild, replay } = options
+    const { alarms, clock, fetch, lastAtStart, machine, others, rebuild } = options
     this.options = options
     this.log = log
     this.applier = applier
-    this.replay = replay
+    const replay = this.replay = options.replay && new ReplayCheck(options.replay, this)
     const events = {
       onHashRequested: applier.wake,
       onVerdictRemoved: applier.wake,
@@ -159,28 +160,33 @@ export class StateGuard implements Facts {
     )
   })
 
-  readonly forReplay: ReplayControl = {
-    settled: () => {
-      const { isRestorePending, lastApplied, lastStarted } = this.applier
-      return this.status().isBlocked || isRestorePending() || lastStarted() > lastApplied() ? undefined : lastApplied()
-    },
-    isBlocked: () => this.status().isBlocked,
-    awaitAgreement: (index) => this.check.awaitAgreement(index, this.replay?.machine),
-    requestComparison: () => this.check.requestComparison(),
-    ping: (id) => this.check.ping(id),
-    isApplying: (id) => this.check.progress.isApplying(id),
-    canCompareWith: (id) => this.options.others.notes.isReadBy?.(id) !== false,
-    onReplaced: (position) => {
-      this.options.machine.discardReplies()
-      this.options.machine.restored(position)
-      // An edit may yet stop the node at a later entry. The next start then needs the checkpoint again.
-      this.requiredSnapshot.require(Math.max(position.index, this.options.lastAtStart))
-    },
-    block: (reason) => {
-      if (!this.failIfAlone(reason)) this.stopAsDiverged(reason, "Diverged")
-      this.wakeAll()
-    },
-    wake: () => this.applier.wake()
+  get isBlocked(): boolean {
+    return this.status().isBlocked
+  }
+
+  get settled(): Index | undefined {
+    const { isRestorePending, lastApplied, lastStarted } = this.applier
+    return this.isBlocked || isRestorePending() || lastStarted() > lastApplied() ? undefined : lastApplied()
+  }
+
+  canCompareWith(id: NodeId): boolean {
+    return this.options.others.notes.isReadBy?.(id) !== false
+  }
+
+  overruleLog(position: LogPosition): void {
+    this.options.machine.discardReplies()
+    this.options.machine.restored(position)
+    // An edit may yet stop the node at a later entry. The next start then needs the checkpoint again.
+    this.requiredSnapshot.require(Math.max(position.index, this.options.lastAtStart))
+  }
+
+  rejectReplay(reason: string): void {
+    if (!this.failIfAlone(reason)) this.stopAsDiverged(reason, "Diverged")
+    this.wakeAll()
+  }
+
+  wakeApplier(): void {
+    this.applier.wake()
   }
 
   private listenToQueues(): void {

@@ -188,7 +188,7 @@ const explanationOf =
       const reasons = [...explanation.reasons, ...raised, ...handshake.warnings, ...applier.warnings]
       const { misconfiguration } = clients.admission.check ?? {}
       const serving = applier.guard.status()
-      const waiting = applier.guard.replay?.peers.warning
+      const waiting = applier.guard.replay?.warning
       return {
         ...explanation,
         members: explanation.members.map((view) =>

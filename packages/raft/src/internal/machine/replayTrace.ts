@@ -33,6 +33,14 @@ export class ReplayTrace {
     this.sources = sources
   }
 
+  /** Takes over the replay check's view of the handlers. */
+  watch(edited: Iterable<string>, unverified: Iterable<readonly [string, Index]>): void {
+    this.edited.clear()
+    this.unverified.clear()
+    for (const name of edited) this.edited.add(name)
+    for (const [name, index] of unverified) this.unverified.set(name, index)
+  }
+
   onCommand(name: string, index: Index): void {
     if (this.edited.has(name) && !this.unverified.has(name)) this.unverified.set(name, index)
   }
@@ -45,12 +53,10 @@ export class ReplayTrace {
 
   onRestored(): void {
     this.activity = 0
-    this.unverified.clear()
   }
 
-  /** Forgets the replay that a checkpoint has replaced. An edited handler is unverified again if it runs afterwards. */
-  onOverruled(): void {
-    this.unverified.clear()
+  /** A checkpoint has replaced the state that lacked the skipped commands. */
+  forgetSkipped(): void {
     this.skipped = undefined
   }
 

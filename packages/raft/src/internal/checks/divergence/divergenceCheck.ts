@@ -425,7 +425,7 @@ export class DivergenceCheck {
 
   private reportToReplay(from: NodeId, after: Index, hashes: Hashes, rest: Omit<Report, "hash">): void {
     const { replay } = this.options
-    replay?.peers.onReported(after, from, { hash: hashes.find(([id]) => id === replay.machine)?.[1], ...rest })
+    replay?.onReported(after, from, { hash: hashes.find(([id]) => id === replay.machine)?.[1], ...rest })
   }
 
   private recordHash(id: NodeId, { after, hashes, took = 0 }: HashReport, copies: ReadonlyArray<string>): void {

@@ -1,8 +1,7 @@
 /** What the replay check stores between restarts, and when that record is stale. */
-import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Log from "../../../engine/data/Log.ts"
-import type { LogPosition, Term } from "../../../engine/data/LogPosition.ts"
+import type { Index, LogPosition, Term } from "../../../engine/data/LogPosition.ts"
 import { reachable } from "../../../engine/data/membership/Membership.ts"
 import type { State } from "../../../engine/data/State.ts"
 import type { OperatorStore } from "../../alarms/operatorStore.ts"
@@ -33,76 +32,59 @@ const Stored = Schema.Struct({
   /** On a cluster's only node: the term of the run that wrote this record. Each start takes one new term. */
   term: Schema.optionalKey(Schema.Natural)
 })
-type Stored = typeof Stored.Type
+export type Stored = typeof Stored.Type
 
 export interface Options {
   readonly record: Pick<OperatorStore, "flush" | "read" | "write">
   readonly current: { readonly state: State }
   /** The term that the storage held at startup. */
   readonly termAtStart: Term
-  /** Whether the previous run may have used a library version without the replay check. */
-  readonly followsOlderVersion: boolean
 }
 
-export class ReplayRecord {
-  private readonly options: Options
-  value: Stored = { baselines: [], handlers: {} }
-  /** Whether the storage held a readable record, even a stale one. */
-  readonly wasStored: boolean = false
+export type TermAt = (index: Index) => ReturnType<typeof Log.termAt>
 
-  constructor(options: Options) {
-    const { current, followsOlderVersion, record, termAtStart } = this.options = options
-    const stored = record.read("replay")
-    if (!Schema.is(Stored)(stored)) return
-    this.wasStored = true
-    // An older version keeps the record, but may have replayed the log with other handlers and served the result.
-    if (followsOlderVersion || (this.isOnlyNode && termAtStart > (stored.term ?? termAtStart))) return
-    const isReplayed = (position: LogPosition) =>
-      position.index > current.state.snapshot.index && !this.isDropped(position)
-    const { baselines, handlers, reference } = stored
-    this.value = {
-      baselines: baselines.filter(isReplayed),
-      handlers,
-      ...(reference && isReplayed(reference) && { reference })
-    }
-  }
+export const empty: Stored = { baselines: [], handlers: {} }
 
-  /** Whether a disaster recovery has dropped this entry. The new leader may replace it long after the node's start. */
-  isDropped({ index, term }: LogPosition): boolean {
-    const actual = Log.termAt(this.options.current.state.log, index)
-    return actual !== term && actual !== "compacted"
-  }
+const isOnlyNode = ({ log }: State): boolean => reachable(Log.membership(log)).length === 1
 
-  private get isOnlyNode(): boolean {
-    return reachable(Log.membership(this.options.current.state.log)).length === 1
-  }
+/** Whether a disaster recovery has dropped this entry. The new leader may replace it long after the node's start. */
+export const isDropped = ({ index, term }: LogPosition, termAt: TermAt): boolean => {
+  const actual = termAt(index)
+  return actual !== term && actual !== "compacted"
+}
 
-  /**
-   * Adds a baseline, and drops the reference. A member keeps its latest confirmed baseline. A sole member keeps its
-   * latest checkpoint, and its latest hashes if they are newer.
-   */
-  add(baseline: Baseline, isAlone: boolean): void {
-    const [{ baselines }, { checkpoint, index, isConfirmed }] = [this.value, baseline]
-    const isAnchor = (each: Baseline) => isAlone ? each.checkpoint !== undefined : each.isConfirmed
-    const earlier = isConfirmed || checkpoint !== undefined ? [] : baselines.filter(isAnchor)
-    // A divergence check can finish after a later checkpoint, and before an earlier one.
-    if (earlier.some((each) => each.index >= index)) return
-    const later = checkpoint === undefined ? [] : baselines.filter((each) => each.index > index)
-    this.update({ baselines: [...earlier, baseline, ...later], reference: undefined })
-  }
+/**
+ * Returns what is still valid of the stored record; undefined if the storage holds no readable one.
+ * `followsOlderVersion` says that the previous run may have used a library version without the replay check.
+ */
+export const read = (options: Options, followsOlderVersion: boolean): Stored | undefined => {
+  const { current: { state }, record, termAtStart } = options
+  const stored = record.read("replay")
+  if (!Schema.is(Stored)(stored)) return undefined
+  // An older version keeps the record, but may have replayed the log with other handlers and served the result.
+  if (followsOlderVersion || (isOnlyNode(state) && termAtStart > (stored.term ?? termAtStart))) return empty
+  const isReplayed = (position: LogPosition) =>
+    position.index > state.snapshot.index && !isDropped(position, (index) => Log.termAt(state.log, index))
+  const { baselines, handlers, reference } = stored
+  return { baselines: baselines.filter(isReplayed), handlers, ...(reference && isReplayed(reference) && { reference }) }
+}
 
-  /** Keeps the record valid through a run without handlers, whose new term would otherwise make it look stale. */
-  readonly carryOver = Effect.gen({ self: this }, function*() {
-    if (!this.wasStored) return
-    this.update({})
-    yield* this.options.record.flush
-  })
+/** Starts an asynchronous write. */
+export const write = ({ current: { state }, record, termAtStart }: Options, value: Stored): void => {
+  const term = Math.max(termAtStart + 1, state.term)
+  record.write({ replay: { ...value, ...(isOnlyNode(state) && { term }) } })
+}
 
-  /** Starts an asynchronous write. */
-  update(change: Partial<Stored>): void {
-    const { current, record, termAtStart } = this.options
-    this.value = { ...this.value, ...change }
-    const term = Math.max(termAtStart + 1, current.state.term)
-    record.write({ replay: { ...this.value, ...(this.isOnlyNode && { term }) } })
-  }
+/**
+ * Adds a baseline, and drops the reference. A member keeps its latest confirmed baseline. A sole member keeps its
+ * latest checkpoint, and its latest hashes if they are newer.
+ */
+export const withBaseline = (stored: Stored, baseline: Baseline, isAlone: boolean): Stored => {
+  const [{ baselines }, { checkpoint, index, isConfirmed }] = [stored, baseline]
+  const isAnchor = (each: Baseline) => isAlone ? each.checkpoint !== undefined : each.isConfirmed
+  const earlier = isConfirmed || checkpoint !== undefined ? [] : baselines.filter(isAnchor)
+  // A divergence check can finish after a later checkpoint, and before an earlier one.
+  if (earlier.some((each) => each.index >= index)) return stored
+  const later = checkpoint === undefined ? [] : baselines.filter((each) => each.index > index)
+  return { ...stored, baselines: [...earlier, baseline, ...later], reference: undefined }
 }
