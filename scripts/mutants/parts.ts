@@ -109,7 +109,7 @@ export const parts: ReadonlyArray<Row> = [
   {
     name: "rebuild-trusts-an-old-hash",
     file: "raft/divergenceCheck.ts",
-    find: "      this.hashes.forget(id, index)\n",
+    find: "      this.context.hashes.forget(id, index)\n",
     replace: "",
     removes: "hashes its state again before another member copies its snapshot",
     test: "packages/raft/test/internal/checks/repair/rebuild.parts.search.test.ts"
