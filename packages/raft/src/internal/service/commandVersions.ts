@@ -73,6 +73,17 @@ const conversionsOf = (current: Operation["payload"], previous: Operation["paylo
   }
 }
 
+/**
+ * Returns the handlers that a class instance inherits, bound to it. Each keeps its source text, in which the replay
+ * check looks for edits.
+ */
+const methodsOf = (instance: object, tags: ReadonlyArray<string>): ReadonlyArray<[tag: string, handler: unknown]> =>
+  tags.filter((tag) => !Object.hasOwn(instance, tag)).flatMap((tag) => {
+    const method: unknown = Reflect.get(instance, tag)
+    if (typeof method !== "function" || method === Reflect.get({}, tag)) return []
+    return [[tag, Object.assign(method.bind(instance), { toString: () => String(method) })]]
+  })
+
 /** Returns the commands and handlers that a node runs, including the previous versions, by their names in the log. */
 export const hosted = (
   described: Described,
@@ -80,8 +91,9 @@ export const hosted = (
   previous: Readonly<Record<string, Previous | undefined>>
 ): { readonly commands: Described["commands"]; readonly handlers: object } => {
   const byTag = new Map(callable(described.commands).map((each) => [each.tag, each]))
+  const methods = methodsOf(current, [...byTag.keys(), ...Object.keys(described.queries)])
   const handlers = new Map<string, unknown>(
-    Object.entries(current).map(([tag, handler]) => [byTag.get(tag)?.name ?? tag, handler])
+    [...Object.entries(current), ...methods].map(([tag, handler]) => [byTag.get(tag)?.name ?? tag, handler])
   )
   let { commands } = described
   for (const [tag, given] of Object.entries(previous)) {

@@ -14,7 +14,7 @@ const matchAt = (pattern: RegExp, source: string, offset: number): string => {
 
 /** Returns a function's source without comments, and with `""` in place of each text and regular expression. */
 export const codeOf = (run: unknown): string => {
-  const source = typeof run === "function" ? Function.prototype.toString.call(run) : ""
+  const source = typeof run === "function" ? String(run) : ""
   const open: Array<"block" | "placeholder"> = []
   let code = ""
   for (let offset = 0; offset < source.length;) {
