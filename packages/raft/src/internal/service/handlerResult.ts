@@ -6,9 +6,6 @@ import * as Result from "effect/Result"
 /** The new state and the reply. */
 type Pair = readonly [state: unknown, reply: unknown]
 
-/** A `Pair`, or a `Result` of a `Pair` or of one of the command's declared errors. */
-export type HandlerResult = Pair | Result.Result<Pair, unknown>
-
 /**
  * Handles a promise's rejection, because an unhandled rejection would exit the process on every node. Throws if the
  * value cannot be inspected, for example a revoked Immer draft.
@@ -24,14 +21,6 @@ const isSuccess = (outcome: unknown): outcome is { readonly success: Pair } =>
 
 /** Returns the `Pair` in a successful `Result`, and any other value unchanged. */
 export const unwrap = (outcome: unknown): unknown => !isPair(outcome) && isSuccess(outcome) ? outcome.success : outcome
-
-/** Replaces the new state. Errors and invalid values pass through. */
-export const mapState = (outcome: HandlerResult, map: (state: unknown) => unknown): HandlerResult => {
-  const pair = unwrap(outcome)
-  if (!isPair(pair)) return outcome
-  const mapped: Pair = [map(pair[0]), pair[1]]
-  return pair === outcome ? mapped : Result.succeed(mapped)
-}
 
 /** Throws if the reply cannot be inspected. */
 export const replyOf = (outcome: Pair): unknown => {

@@ -1,5 +1,5 @@
 /** What `toLayer` passes to the node that hosts a service. */
-import type { Service } from "./serviceStates.ts"
+import type { Described } from "./registry.ts"
 import type { StateCodec } from "./upgrade/stateMigrations.ts"
 
 /** See `Replicated.LayerOptions`. */
@@ -10,7 +10,9 @@ export interface TimeEdits {
 }
 
 /** A service as hosted by a node. */
-export interface HostedService extends Service, TimeEdits {
+export interface HostedService extends TimeEdits {
+  readonly described: Described
+  readonly initial: unknown
   readonly handlers: object
   readonly snapshots: StateCodec
   /** See `Replicated.LayerOptions`. */

@@ -7,7 +7,7 @@ import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed, type StateMachine } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
 import * as LocalQueries from "../../../src/internal/service/localQueries.ts"
-import { optionsOf } from "../../../src/internal/service/multiService.ts"
+import { abilitiesOf } from "../../../src/internal/service/multiService.ts"
 import * as Registry from "../../../src/internal/service/registry.ts"
 import * as Machine from "../../../src/internal/service/stateMachine.ts"
 import * as StateMigrations from "../../../src/internal/service/upgrade/stateMigrations.ts"
@@ -212,10 +212,10 @@ describe("the state of several services", () => {
   it("has timed changes only once all members support them", () => {
     const service = { ...hostedOf(Votes), due: () => 7, onDue: () => empty }
     for (const others of [[], [hostedOf(Likes)]]) {
-      const { due, initial } = optionsOf({ first: service, others, retired: [] })
-      assert.deepStrictEqual([due?.(initial, []), due?.(initial, ["app/Votes+due"])], [Infinity, 7])
+      const { due } = Machine.make({ first: service, others, retired: [] })
+      assert.deepStrictEqual([due?.([]), due?.(["app/Votes+due"])], [Infinity, 7])
     }
-    const { abilities } = optionsOf({ first: service, others: [hostedOf(Likes)], retired: [] })
+    const abilities = abilitiesOf({ first: service, others: [hostedOf(Likes)], retired: [] })
     assert.deepStrictEqual(
       abilities,
       ["app/Likes beside app/Votes", "app/Votes+due"],
@@ -227,7 +227,7 @@ describe("the state of several services", () => {
     Effect.gen(function*() {
       const wrong = { ...functions(5), Add: () => [{ total: Number.NaN, until: 0 }, 0] }
       const likes = { ...hostedOf(Likes), handlers: wrong }
-      const machine = Machine.make(optionsOf({ first: hostedOf(Votes), others: [likes], retired: [] }))
+      const machine = Machine.make({ first: hostedOf(Votes), others: [likes], retired: [] })
       const [reply] = yield* machine.apply([likeOnce])
       assert.instanceOf(reply, CommandFailed)
       assert.strictEqual(yield* machine.read({ tag: "app/Likes/Total", payload: {} }, 1), 0)
@@ -235,7 +235,7 @@ describe("the state of several services", () => {
 
   it.effect("updates only the watchers of the service that changed", () =>
     Effect.gen(function*() {
-      const machine = Machine.make(optionsOf({ first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] }))
+      const machine = Machine.make({ first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] })
       const query = Effect.fnUntraced(function*(tag: string, last = LocalQueries.noResult) {
         let latest = last
         yield* machine.read(
@@ -254,7 +254,7 @@ describe("the state of several services", () => {
     Effect.gen(function*() {
       const failing = { ...functions(5), Add: () => Result.fail("full") }
       const likes = { ...hostedOf(Likes), handlers: failing }
-      const machine = Machine.make(optionsOf({ first: hostedOf(Votes), others: [likes], retired: [] }))
+      const machine = Machine.make({ first: hostedOf(Votes), others: [likes], retired: [] })
       const [reply] = yield* machine.apply([likeOnce])
       assert.isTrue(Machine.isExpectedError(reply) && reply.error === "full")
       assert.strictEqual(yield* machine.read({ tag: "app/Likes/Total", payload: {} }, 1), 0)
@@ -265,7 +265,7 @@ describe("a service whose name starts with the name of a retired service", () =>
   it.effect("keeps its commands", () =>
     Effect.gen(function*() {
       const machine = Machine.make(
-        optionsOf({ first: hostedOf(Votes), others: [hostedOf(Likes)], retired: ["app/Like"] })
+        { first: hostedOf(Votes), others: [hostedOf(Likes)], retired: ["app/Like"] }
       )
       assert.deepStrictEqual(yield* machine.apply([likeOnce]), [2])
     }))
@@ -278,7 +278,7 @@ describe("the snapshot of several services", () => {
   it.effect("is rejected by a version that runs only some of them", () =>
     Effect.gen(function*() {
       const both = { first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] }
-      const [machine, other] = [Machine.make(optionsOf(both)), Machine.make(optionsOf({ ...both, others: [] }))]
+      const [machine, other] = [Machine.make(both), Machine.make({ ...both, others: [] })]
       yield* machine.apply([likeOnce])
       const snapshot = yield* machine.snapshot
       const exit = yield* Effect.exit(other.restore(snapshot))
@@ -287,7 +287,7 @@ describe("the snapshot of several services", () => {
 
   it.effect("contains only the first service's state until another service has changed", () =>
     Effect.gen(function*() {
-      const options = optionsOf({ first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] })
+      const options = { first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] }
       const machine = Machine.make(options)
       const apply = (index: number, command: string) =>
         machine.apply([{ position: { term: 1, index }, payload: new TextEncoder().encode(command) }])
@@ -312,8 +312,8 @@ describe("a state whose JSON starts like a snapshot envelope", () => {
       class Texts extends Replicated.Service<Texts>()("app/Texts", { state, commands: {}, queries: {} }) {}
       const first = hostedOf(Texts)
       for (const retired of [[], ["app/Old"]]) {
-        const machine = Machine.make(optionsOf({ first: { ...first, initial: value }, others: [], retired }))
-        const other = Machine.make(optionsOf({ first, others: [], retired }))
+        const machine = Machine.make({ first: { ...first, initial: value }, others: [], retired })
+        const other = Machine.make({ first, others: [], retired })
         yield* other.restore(yield* machine.snapshot)
         const text = yield* Stream.mkString(Stream.decodeText(Stream.unwrap(other.snapshot)))
         const expected = retired.length === 0 ? value : ["effect-raft/services", { "app/Texts": value }, retired]

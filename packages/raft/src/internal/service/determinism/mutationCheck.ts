@@ -15,13 +15,11 @@ const maxLength = 8 * 1024
 
 export class MutationCheck {
   private readonly encode: (state: unknown) => Iterable<Uint8Array>
-  private readonly contentsOf: (state: unknown) => unknown
   private readonly watched = new Map<string, number>()
 
-  /** `encode` must be deterministic. `contentsOf` returns the data in a state, to estimate its size. */
-  constructor(encode: (state: unknown) => Iterable<Uint8Array>, contentsOf = (state: unknown) => state) {
+  /** `encode` must be deterministic. */
+  constructor(encode: (state: unknown) => Iterable<Uint8Array>) {
     this.encode = encode
-    this.contentsOf = contentsOf
   }
 
   /**
@@ -32,7 +30,7 @@ export class MutationCheck {
     const count = this.watched.get(name) ?? 0
     if (count >= checkedCalls) return undefined
     this.watched.set(name, count + 1)
-    if (StreamingEncoder.lengthOf(this.contentsOf(state), maxLength) >= maxLength) return undefined
+    if (StreamingEncoder.lengthOf(state, maxLength) >= maxLength) return undefined
     const before = this.serialize(state)
     return () => this.serialize(state) !== before
   }

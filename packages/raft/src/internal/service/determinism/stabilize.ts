@@ -15,7 +15,7 @@ const maxRoundTrips = 16
 export type Steps<A> = Generator<Uint8Array, A>
 
 /** Returns a state as a snapshot restores it. */
-export const restored = ({ encode, read }: StateCodec, state: unknown, conversion: Conversion): Steps<unknown> =>
+export const restored = <S>({ encode, read }: StateCodec<S>, state: S, conversion: Conversion): Steps<S> =>
   roundTrip(encode(state, conversion), (source) => read(source, conversion))
 
 /** Concatenates the chunks of a state hash. */
