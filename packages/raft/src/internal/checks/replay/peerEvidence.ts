@@ -82,6 +82,11 @@ export class PeerEvidence {
     })
   }
 
+  /** Whether the latest comparison with this member had to take each service separately. */
+  hasOtherSchema(id: NodeId): boolean {
+    return this.answersFrom(0).findLast(({ from }) => from === id)?.unconfirmed !== undefined
+  }
+
   /** The service hashes that this node has reported at `index`. */
   ownServicesAt(index: Index): Report["services"] {
     return this.reports.get(index)?.get(this.id)?.services

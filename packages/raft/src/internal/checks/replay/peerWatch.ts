@@ -65,6 +65,21 @@ export class PeerWatch {
     return membersOf(Log.membership(log)).filter((member) => member !== id)
   }
 
+  /**
+   * Whether a member with another schema has the last word on a quorum's agreement at `index`. Two members with the
+   * same edit form a quorum, and the divergence check would never notice that they differ from such a third.
+   */
+  mayOverrule(index: Index): boolean {
+    const { answers, awaited } = this.poll(index)
+    if (answers.some(({ result }) => result === "Equal")) return false
+    return unconfirmedIn(answers) !== undefined || awaited.some((id) => this.evidence.hasOtherSchema(id))
+  }
+
+  /** Completes once a quorum's agreement at `index` is final. */
+  readonly awaitFinal = Effect.fnUntraced({ self: this }, function*(index: Index) {
+    while (this.mayOverrule(index)) yield* Effect.sleep(pollInterval)
+  })
+
   /** Completes with the next report, or when it is time to look at who responds. */
   readonly awaitNews = Effect.suspend(() => {
     this.hasReport.closeUnsafe()

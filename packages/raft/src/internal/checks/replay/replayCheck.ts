@@ -154,6 +154,8 @@ export class ReplayCheck {
 
   /** Stores a new baseline if there is one. `agreed` is the last index at which this node has matched a quorum. */
   onCompared(agreed: Index): void {
+    // A baseline with the edit's results would stop the previous version after a rollback.
+    if (this.isUnverified && this.peers.mayOverrule(agreed)) return
     const captures = this.captures.flatMap(([index, { activity, hashes }]) => hashes ? { index, activity, hashes } : [])
     this.dispatch({ _tag: "Compared", agreed, captures })
   }
@@ -276,7 +278,8 @@ export class ReplayCheck {
 
   private readonly hold = Effect.fnUntraced({ self: this }, function*(index: Index, maxMillis: number) {
     const { host, machine, peers } = this
-    const compared = Effect.raceFirst(host.check.awaitAgreement(index, machine), peers.awaitServices(index))
+    const agreed = Effect.tap(host.check.awaitAgreement(index, machine), peers.awaitFinal(index))
+    const compared = Effect.raceFirst(agreed, peers.awaitServices(index))
     const [held, result] = yield* Effect.timed(Effect.timeoutOption(compared, maxMillis))
     return {
       _tag: "HoldEnded",

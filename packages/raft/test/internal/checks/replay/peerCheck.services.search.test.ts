@@ -68,7 +68,11 @@ describe.each(Object.entries(deploys))("beside %s", (_, deploy) => {
   const test = (
     title: string,
     billing: typeof original,
-    body: (cluster: Cluster, warnings: () => string) => Generator<Effect.Effect<unknown, unknown>, void, never>
+    body: (
+      cluster: Cluster,
+      warnings: () => string,
+      rollBack: () => void
+    ) => Generator<Effect.Effect<unknown, unknown>, void, never>
   ) =>
     it.effect(title, () => {
       let [version, warnings] = ["1", ""]
@@ -83,7 +87,7 @@ describe.each(Object.entries(deploys))("beside %s", (_, deploy) => {
         Effect.gen(function*() {
           yield* settle
           version = "2"
-          yield* Effect.gen(() => body(cluster, () => warnings))
+          yield* Effect.gen(() => body(cluster, () => warnings, () => version = "1"))
         })).pipe(Effect.provide(Logger.layer([])))
     })
 
@@ -97,6 +101,16 @@ describe.each(Object.entries(deploys))("beside %s", (_, deploy) => {
     yield* Effect.all([node("n1").stop, start("n1"), settle, node("n3").stop, settle, node("n1").run(visit)])
     yield* Effect.flip(node("n1").run(charge))
     assert.match(warnings(), /app\/Billing.Charge.* differs from another member's/)
+  })
+
+  test("two edited members stop at a first call, and roll back", taxed, function*({ node, start }, _, rollBack) {
+    const edited = ["n1", "n2"]
+    const restart = Effect.forEach(edited, (id) => Effect.all([node(id).stop, start(id), settle]))
+    yield* Effect.all([restart, node("n3").run(charge), settle])
+    for (const id of edited) yield* Effect.flip(node(id).run(total))
+    rollBack()
+    yield* restart
+    for (const id of edited) assert.strictEqual(yield* node(id).run(total), 100)
   })
 
   test("a rebuild rolls out, and warns only of what it cannot compare", minified, function*({ node, start }, warnings) {
