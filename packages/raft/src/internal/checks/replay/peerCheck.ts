@@ -84,7 +84,9 @@ const conclude = (
     case "BlockContradicted":
       return draft.block(verdict.reason)
     case "ServeIncomparable": {
-      const services = unconfirmedIn(answers)
+      const { warnedOf } = draft.state
+      const services = unconfirmedIn(answers)?.filter((id) => !warnedOf.includes(id))
+      draft.set({ warnedOf: warnedOf.concat(services ?? []) })
       if (services === undefined) draft.log("Info", Advice.incomparable(handlers, since))
       else if (services.length > 0) draft.log("Warn", Advice.unconfirmed(services, since))
       return draft.trust(handlers)

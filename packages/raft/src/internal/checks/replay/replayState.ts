@@ -72,6 +72,8 @@ export interface State {
   readonly wait: PastWait | FirstCallsWait | undefined
   /** How long first calls have waited since the start. */
   readonly heldMillis: number
+  /** The services that a warning has named as incomparable. Each handler's first call would repeat it. */
+  readonly warnedOf: ReadonlyArray<string>
   /** The last index at which this node's state differed from another member's for an unknown reason. */
   readonly contestedAt: Index
 
@@ -97,6 +99,7 @@ export const initial = (setup: Setup, stored: Stored): State => {
     past: undefined,
     wait: undefined,
     heldMillis: 0,
+    warnedOf: [],
     contestedAt: 0,
     covered: { latest: 0, confirmed: 0 },
     saved: 0

@@ -5,9 +5,12 @@ import { Effect, Layer, Logger, Schema } from "effect"
 import { Raft, RaftConfig, Replicated } from "effect-raft"
 import { Billing, minified, original, settle, taxed } from "../../../fixtures/EditedCluster.ts"
 
-const definition = { commands: { Visit: Replicated.command({}) }, queries: {} }
+const definition = { commands: { Visit: Replicated.command({}), Reset: Replicated.command({}) }, queries: {} }
 const Count = Schema.Struct({ count: Schema.Int })
-const handlers = { Visit: ({ count }: typeof Count.Type) => [{ count: count + 1 }, undefined] as const }
+const handlers = {
+  Visit: ({ count }: typeof Count.Type) => [{ count: count + 1 }, undefined] as const,
+  Reset: () => [{ count: 0 }, undefined] as const
+}
 
 class Visits extends Replicated.Service<Visits>()("app/Visits", { ...definition, state: Count }) {}
 class Extended extends Replicated.Service<Visits>()("app/Visits", {
@@ -22,7 +25,7 @@ const extended = Extended.toLayer({ count: 0 }, handlers)
 const added = Added.toLayer({ count: 0 }, handlers)
 const migrated = Migrated.toLayer(
   0,
-  { Visit: (count) => [count + 1, undefined] },
+  { Visit: (count) => [count + 1, undefined], Reset: () => [0, undefined] },
   { migrations: [Replicated.migrateFrom(Count, ({ count }) => count)] }
 )
 
@@ -113,10 +116,10 @@ describe.each(Object.entries(deploys))("beside %s", (_, deploy) => {
     for (const id of edited) assert.strictEqual(yield* node(id).run(total), 100)
   })
 
-  test("a rebuild rolls out, and warns only of what it cannot compare", minified, function*({ node, start }, warnings) {
+  test("a rebuild rolls out, and warns once of what it cannot compare", minified, function*({ node, start }, warnings) {
     for (const [id, other] of [["n1", "n2"], ["n2", "n3"], ["n3", "n1"]] as const) {
       yield* Effect.all([node(id).stop, settle, node(other).run(Effect.all([visit, charge])), start(id)])
-      yield* node(id).run(Effect.all([Raft.ready, visit, charge]))
+      yield* node(id).run(Effect.all([Raft.ready, visit, charge, Visits.use((client) => client.Reset())]))
     }
     assert.strictEqual(yield* node("n1").run(total), 600)
     assert.deepStrictEqual([...warnings().matchAll(/the code of (.*) has changed/g)].map(([, id]) => id), [
