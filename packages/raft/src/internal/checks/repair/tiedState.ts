@@ -85,7 +85,7 @@ export class TiedState {
         tiedCommit: { index: commit, term: Log.termAt(log, commit) }
       })
     }
-    // A late chunk can reach a node that has since been elected, and a leader commits only through a quorum.
+    // The node may have been elected since the chunk arrived, and a leader commits only through a quorum.
     const awaitsReplay = this.waitingSince !== undefined && state.role._tag === "Follower"
     return awaitsReplay ? learnCommit(state, this.storedCommit, log.last) : state
   }
@@ -110,8 +110,8 @@ export class TiedState {
    */
   private delayChunk(input: Input): Input {
     if (input._tag !== "Receive" || input.message._tag !== "InstallSnapshot") return input
-    const { message, now } = input
-    if (message.snapshot.index <= this.options.current.state.commit || this.unsaved.length === 0) return input
+    const [{ message, now }, { commit, term }] = [input, this.options.current.state]
+    if (message.term < term || message.snapshot.index <= commit || this.unsaved.length === 0) return input
     this.waitingSince ??= now
     if (now - this.waitingSince >= maxDelay) return input
     this.options.wake()
