@@ -111,9 +111,18 @@ describe.each(Object.entries(deploys))("beside %s", (_, deploy) => {
     const restart = Effect.forEach(edited, (id) => Effect.all([node(id).stop, start(id), settle]))
     yield* Effect.all([restart, node("n3").run(charge), settle])
     for (const id of edited) yield* Effect.flip(node(id).run(total))
+    assert.strictEqual(yield* node("n3").run(Effect.andThen(charge, total)), 200)
     rollBack()
     yield* restart
-    for (const id of edited) assert.strictEqual(yield* node(id).run(total), 100)
+    for (const id of edited) assert.strictEqual(yield* node(id).run(total), 200)
+  })
+
+  test("two rebuilt members serve first calls, also if the third is killed", minified, function*({ node, start }) {
+    const rebuilt = ["n1", "n2"]
+    for (const id of rebuilt) yield* Effect.all([node(id).stop, start(id), settle])
+    yield* node("n1").run(Effect.timeout(Effect.all([visit, charge]), "1 second"))
+    yield* Effect.all([node("n3").kill, node("n1").run(Visits.use((client) => client.Reset())), settle])
+    for (const id of rebuilt) assert.strictEqual(yield* node(id).run(total), 100)
   })
 
   test("a rebuild rolls out, and warns once of what it cannot compare", minified, function*({ node, start }, warnings) {
