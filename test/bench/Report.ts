@@ -2,15 +2,18 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { figures, meaningOf, type Results, roundsOf } from "./Results.ts"
+import { ours } from "./Statistics.ts"
 
 const markdown = (cells: ReadonlyArray<ReadonlyArray<string>>): string => {
   const [head = [], ...body] = cells
   return [head, head.map(() => "---"), ...body].map((line) => `| ${line.join(" | ")} |`).join("\n")
 }
 
-/** Lists the rates in which another subject is more than a tenth ahead. */
+/** Lists the rates in which another subject is more than a tenth ahead, unless it is a variant of effect-raft. */
 const lossesOf = ({ ratios }: Results): ReadonlyArray<string> => {
-  const losses = ratios.filter(({ median, unit }) => /\/s$|per second$/.test(unit) && median < 0.9)
+  const losses = ratios.filter(({ against, median, unit }) =>
+    !against.startsWith(ours) && /\/s$|per second$/.test(unit) && median < 0.9
+  )
   return [...Map.groupBy(losses, ({ against }) => against)].map(([against, rates]) => {
     const list = rates.map(({ median, what }) => `${what} (${median.toPrecision(2)} ×)`).join("; ")
     return `**Slower than ${against}:** ${list}.`
@@ -44,6 +47,7 @@ export const print = (all: ReadonlyArray<Results>): string =>
     + "clients, and a write is acknowledged once a quorum has fsynced it.",
     "Subjects are interleaved, because a shared machine can be twice as fast a minute later. Compare results within a "
     + "table, and treat absolute values as orders of magnitude. "
+    + "A ratio is computed within each round before the median is taken, so it can differ from the quotient of two cells. "
     + "Add `--quick` to a table's command for one short round on your machine. Contributors: see the "
     + "[performance notes](./internals/performance-notes.md).",
     ...all.map(section)

@@ -87,7 +87,9 @@ export const everyday: Table = {
     + `queries, one is an insert and one a transfer. Each result of a round comes from ${plan(options).bursts} × `
     + `${plan(options).length} ms, after ${warmUpCalls(options).toLocaleString("en-US")} unmeasured requests of each `
     + "workload. CPU time is per request, summed over all members and their workers, and includes their periodic work. "
-    + `The cluster is then observed idle for ${idleSeconds(options)} s. Each member is checked to have every order.`,
+    + `The cluster is then observed idle for ${idleSeconds(options)} s. `
+    + "Its memory is the proportional set size (PSS) of all members and their workers, including mapped files. "
+    + "Each member is checked to have every order.",
   isBundled: true,
   rounds: { full: 3, quick: 1 },
   plan,

@@ -69,7 +69,7 @@ const stallResults = (what: string, { collecting, longest, memory }: Stalls): Me
 
 export const snapshot: Table = {
   name: "snapshot",
-  title: "Snapshots of a large state",
+  title: "Snapshots under load",
   conditions: (options) =>
     `A state of ${stringsOf(options).toLocaleString("en-US")} strings of 100 characters. 16 clients write in the `
     + `leader's process for ${lengthOf(options)} ms. One node is down meanwhile, and is then restarted.`,
