@@ -76,7 +76,7 @@ export interface Subject<
   Specification = Model<State, Action, Result>
 > {
   readonly service: Context.Key<Self, Service>
-  /** The node layer as in production: `Counter.layer`, or `(options) => Replicated.node(services, options)`. */
+  /** The node layer as in production: `RaftNode.layerSimulated(services)`, or `Counter.layer` without `RaftNode`. */
   readonly layer: Node
   /** Creates the remote clients (`outside`). Default: `Replicated.client` with `service`. */
   readonly client?: Release<Self>["client"]

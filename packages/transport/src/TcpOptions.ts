@@ -47,8 +47,9 @@ export interface TcpOptions {
    */
   readonly isSecretOptional: boolean
   /**
-   * The newest protocol version that this node uses, from 3 to 5. 2 also selects the oldest supported version. Default:
-   * the newest supported version.
+   * The newest protocol version that this node uses, from 3 to 5. Default: the newest supported version.
+   *
+   * The value 2 is accepted too, and selects the oldest supported version.
    */
   readonly maxProtocol: number
   /**
