@@ -110,7 +110,8 @@ export class TiedState {
    */
   private delayChunk(input: Input): Input {
     if (input._tag !== "Receive" || input.message._tag !== "InstallSnapshot") return input
-    const [{ message, now }, { commit, term }] = [input, this.options.current.state]
+    const { message, now } = input
+    const { commit, term } = this.options.current.state
     if (message.term < term || message.snapshot.index <= commit || this.unsaved.length === 0) return input
     this.waitingSince ??= now
     if (now - this.waitingSince >= maxDelay) return input
