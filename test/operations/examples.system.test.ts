@@ -10,6 +10,7 @@ import { parseEnv } from "node:util"
 import { freePorts } from "../fixtures/freePorts.ts"
 
 const examples = join(import.meta.dirname, "../../examples")
+const folders = readdirSync(examples).filter((name) => name !== "README.md")
 
 const until = <E>(condition: Effect.Effect<boolean, E>) =>
   Effect.repeat(condition, { schedule: Schedule.spaced("50 millis"), until: (holds) => holds })
@@ -106,7 +107,7 @@ describe("the examples", () => {
 
   it("have the files and scripts that their READMEs run, starting from the root of a fresh clone", () => {
     const failures: Array<string> = []
-    for (const example of readdirSync(examples)) {
+    for (const example of folders) {
       const page = join(examples, example, "README.md")
       const blocks = existsSync(page) ? readFileSync(page, "utf8").matchAll(/^```sh\n(.*?)^```$/gms) : []
       let directory = join(examples, "..")
@@ -124,7 +125,7 @@ describe("the examples", () => {
   })
 
   it("have the files that their package scripts refer to", () => {
-    for (const example of readdirSync(examples)) {
+    for (const example of folders) {
       for (
         const file of Object.values(scriptsIn(join(examples, example))).flatMap((script) =>
           script.match(/\S+\.ts/g) ?? []
