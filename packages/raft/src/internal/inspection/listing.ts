@@ -53,7 +53,10 @@ const ofSecretTree: typeof ofTree = (tree, request, after, rowOf) => {
 
 const treeOf = (table: AnyTable, name: string) => {
   const names = table.indexes.map((index) => index.name)
-  return table.treeOf(table.indexes[names.indexOf(name)] ?? reject("NotFound", unknownName("index", name, names)))
+  return Table.treeOf(
+    table,
+    table.indexes[names.indexOf(name)] ?? reject("NotFound", unknownName("index", name, names))
+  )
 }
 
 function* ofArray(array: ReadonlyArray<unknown>, isBackwards: boolean, after: number | undefined) {

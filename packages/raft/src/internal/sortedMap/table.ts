@@ -70,8 +70,9 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
    *
    * @internal
    */
-  *treeOf(index: Index): BulkLoad.Steps<Tree<K>> {
-    return this.#indexed?.find((each) => each.index === index)?.tree ?? (yield* build(index, this))
+  static *treeOf<K extends Key, V, I, U>(table: Table<K, V, I, U>, index: Index): BulkLoad.Steps<Tree<K>> {
+    const indexed = #indexed in table ? table.#indexed : undefined
+    return indexed?.find((each) => each.index === index)?.tree ?? (yield* build(index, table))
   }
 
   /** @internal */
