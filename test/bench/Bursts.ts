@@ -6,6 +6,7 @@
  * line. A SQL load generator also responds to `count <query>`, with the query's result as `operations`.
  * Those of effect-raft accept a rate, such as `20/s`, in place of the callers.
  */
+import { setTimeout as sleep } from "node:timers/promises"
 import * as CpuTime from "./CpuTime.ts"
 import type { Load } from "./nodes/Load.ts"
 import * as Program from "./Program.ts"
@@ -43,6 +44,8 @@ export interface Plan {
   /** The number of bursts per stage and round, and the length of each in milliseconds. */
   readonly bursts: number
   readonly length: number
+  /** How long all subjects idle before each burst, in milliseconds. */
+  readonly pause?: number
   readonly figures: (totals: ReadonlyArray<Total>) => Measured
 }
 
@@ -107,6 +110,7 @@ export const interleave = async (
     for (let i = 0; i < plan.bursts; i++) {
       // Alternates the order, because one subject's deferred work disturbs the next.
       for (const { bursts, subject } of i % 2 === 0 ? all : all.toReversed()) {
+        if (plan.pause !== undefined) await sleep(plan.pause)
         bursts.push(await burst(subject, stage, String(plan.length)))
       }
     }

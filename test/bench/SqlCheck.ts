@@ -5,6 +5,7 @@ import type { Load } from "./nodes/Load.ts"
 /** For each workload, queries that must return its number of calls. */
 const queries: Readonly<Record<string, ReadonlyArray<string>>> = {
   inserts: ["SELECT count(*) FROM items"],
+  "update-then-query": ["SELECT sum(edits) FROM wide0"],
   transfers: ["SELECT sum(credits) FROM accounts", "SELECT sum(100 + credits - balance) FROM accounts"],
   orders: [
     "SELECT count(*) FROM orders",

@@ -12,6 +12,7 @@ import { growth } from "./tables/growth.ts"
 import { http } from "./tables/http.ts"
 import { jobs } from "./tables/jobs.ts"
 import { memory } from "./tables/memory.ts"
+import { rareWrite } from "./tables/rareWrite.ts"
 import { reads } from "./tables/reads.ts"
 import { recovery } from "./tables/recovery.ts"
 import { remoteCpu } from "./tables/remoteCpu.ts"
@@ -46,6 +47,9 @@ const forUsers = [
 /** The tables that locate a cost inside the library. */
 const forContributors = [engine, forwarding, dates, remoteCpu, http, bundleSize, growth, restart, tableRestart]
 
-export const tables: ReadonlyArray<Table> = [...forUsers, ...forContributors]
+/** The tables for users that have no recorded results. */
+const unrecorded = [rareWrite]
+
+export const tables: ReadonlyArray<Table> = [...forUsers, ...unrecorded, ...forContributors]
 
 export const published: ReadonlyArray<string> = forUsers.map(({ name }) => name)

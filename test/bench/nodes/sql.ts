@@ -1,7 +1,7 @@
 /**
  * A node with a SQL database. Callers in the leader's process run bursts on request.
  *
- *     node sql.ts <id> <directory> <port,port,port>
+ *     node sql.ts <id> <directory> <port,port,port> [wide]
  */
 import * as Sql from "@effect-raft/sql"
 import * as Drizzle from "@effect-raft/sql/Drizzle"
@@ -12,11 +12,11 @@ import * as Orders from "./sqlOrders.ts"
 import * as SqlSchema from "./sqlSchema.ts"
 import * as Work from "./sqlWorkload.ts"
 
-const [nodeArgs] = Member.parseArguments()
+const [nodeArgs, [schema]] = Member.parseArguments()
 const node = Member.layer(nodeArgs, [Sql.service()])
 
 const program = Effect.all([
-  Effect.andThen(Member.untilLeader, Work.prepare(SqlSchema.sqlite)),
+  Effect.andThen(Member.untilLeader, Work.prepare(SqlSchema.extend(SqlSchema.sqlite, schema))),
   Effect.flatMap(Orders.sqlite, Work.serve)
 ], { concurrency: "unbounded" })
 

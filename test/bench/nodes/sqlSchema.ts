@@ -34,3 +34,16 @@ const statements = (generated: string): ReadonlyArray<string> => [
 export const sqlite = statements("INTEGER")
 
 export const postgres = [...statements("SERIAL"), "ANALYZE accounts, products"]
+
+const textColumns = Array.from({ length: 7 }, (_, at) => `text${at}`)
+
+/** Eight tables of ten columns. */
+const wideTables = Array.from({ length: 8 }, (_, at) => `wide${at}`).flatMap((table) => [
+  `CREATE TABLE ${table} (id INTEGER PRIMARY KEY, account INTEGER, edits INTEGER,
+   ${textColumns.map((name) => `${name} TEXT`).join()})`,
+  fill(table, accounts, `i, i, 0, ${textColumns.map(() => "'some text of row ' || i").join()}`)
+])
+
+/** Adds the wide tables if the program's argument `schema` is `wide`. */
+export const extend = (base: ReadonlyArray<string>, schema: string | undefined): ReadonlyArray<string> =>
+  schema === "wide" ? [...base, ...wideTables] : base

@@ -33,6 +33,14 @@ const range = (sql: SqlClient.SqlClient) =>
     sql`SELECT id, balance FROM accounts WHERE id >= ${randomAccount() % (accounts - 100)} ORDER BY id LIMIT 100`
   )
 
+/** What a form and its redirect do. It needs the wide tables. */
+const updateThenQuery = (sql: SqlClient.SqlClient) =>
+  Effect.gen(function*() {
+    const id = randomAccount()
+    yield* sql`UPDATE wide0 SET edits = edits + 1 WHERE id = ${id}`
+    yield* sql`SELECT * FROM wide0 WHERE id = ${id}`
+  })
+
 /** Nine point queries for each update of one row. */
 const mix = (sql: SqlClient.SqlClient) =>
   Effect.suspend(() =>
@@ -62,6 +70,7 @@ export const serve = Effect.fnUntraced(
       orders,
       inserts: Effect.suspend(() => insert(sql)),
       transfers: Effect.retry(transfer(sql), { while: isDeadlock }),
+      "update-then-query": updateThenQuery(sql),
       "point-queries": point(sql),
       "lease-point-queries": Effect.provideService(point(sql), Sql.Consistency, { consistency: "lease" }),
       "stale-point-queries": Effect.provideService(point(sql), Sql.Consistency, { consistency: "stale" }),

@@ -42,26 +42,34 @@ const readPlan = (options: Options): Bursts.Plan => ({
   stages: readStages
 })
 
-const replicatedSqlite: Subject = {
+interface Setup {
+  /** See `SqlSchema.extend`. */
+  readonly schema?: "narrow" | "wide"
+}
+
+export const replicatedSqlite = ({ schema = "narrow" }: Setup = {}): Subject => ({
   name: ours,
   settings: "`Sql.service` on `RaftNode`, all defaults",
   enter: ({ nodes }, body) =>
     Cluster.enter(
-      (nodeArgs) => Program.node(join(nodes, "sql.ts"), nodeArgs),
+      (nodeArgs) => Program.node(join(nodes, "sql.ts"), [...nodeArgs, schema]),
       (subject, cluster) => SqlCheck.after(body, subject, Cluster.ids.map((id) => (line) => cluster.request(id, line)))
     )
-}
+})
 
-const postgres = (name: string, standbys: number, copies: string): Subject => ({
+const postgres = (name: string, standbys: number, copies: string, { schema = "narrow" }: Setup = {}): Subject => ({
   name,
   settings: `Debian's server package and \`@effect/sql-pg\` with 64 open connections; ${copies}`,
   prepare: () => Promise.resolve(Postgres.unavailableReason()),
   enter: ({ nodes }, body) =>
     Postgres.use(standbys, (url, servers) => {
-      const callers = Program.node(join(nodes, "sqlPostgres.ts"), [url])
+      const callers = Program.node(join(nodes, "sqlPostgres.ts"), [url, schema])
       return Bursts.callers(callers, servers, (subject) => SqlCheck.after(body, subject))
     })
 })
+
+export const replicatedPostgres = (setup?: Setup): Subject =>
+  postgres("replicated PostgreSQL", 2, "a commit waits for the fsync of one of two synchronous standbys", setup)
 
 const singlePostgres = postgres("single PostgreSQL", 0, "one copy, all defaults")
 
@@ -104,8 +112,8 @@ export const sql: Table = {
   rounds: { full: 3, quick: 1 },
   plan,
   contestants: [
-    replicatedSqlite,
-    postgres("replicated PostgreSQL", 2, "a commit waits for the fsync of one of two synchronous standbys"),
+    replicatedSqlite(),
+    replicatedPostgres(),
     dqlite,
     singlePostgres,
     {
@@ -125,5 +133,5 @@ export const sqlReads: Table = {
     + `one consistency level. ${Bursts.describe(readPlan(options))}`,
   rounds: { full: 3, quick: 1 },
   plan: readPlan,
-  contestants: [replicatedSqlite, singlePostgres]
+  contestants: [replicatedSqlite(), singlePostgres]
 }
