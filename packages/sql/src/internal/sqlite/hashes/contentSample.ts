@@ -96,17 +96,21 @@ export class ContentSample {
 
   #sampleByRowId(name: string, second: number, isShadow: boolean): string {
     const table = quote(name)
-    const select = (clauses: string) =>
-      this.#collect(() =>
-        this.#connection.iterate(`SELECT rowid, ${this.#columnsOf(name, isShadow)} FROM ${table} ${clauses}`)
-      )
-    const query = (sql: string) => this.#collect(() => this.#connection.iterate(sql))
+    let columns: string | undefined
+    const select = (clauses: string, ...values: ReadonlyArray<Value>) =>
+      this.#collect(() => {
+        columns ??= this.#columnsOf(name, isShadow)
+        return this.#connection.sample(`SELECT rowid, ${columns} FROM ${table} ${clauses}`, ...values)
+      })
+    const query = (sql: string) => this.#collect(() => this.#connection.sample(sql))
     // Use two subqueries, because `SELECT min(rowid), max(rowid)` would scan the whole table.
     const ends = query(`SELECT (SELECT min(rowid) FROM ${table}), (SELECT max(rowid) FROM ${table})`)
     const [first = 0, last = 0] = "rows" in ends ? Object.values<Value>(ends.rows[0] ?? []).map(Number) : []
     const start = Math.floor(first + hashToUnit(second, name) * Math.max(0, last - first + 1 - inWindow))
+    // An unsafe integer stays in the SQL. Its printed digits can differ from its value, and older members use those.
+    const [from, values] = Number.isSafeInteger(start) ? ["?", [BigInt(start)]] : [start, []]
     return digest(select(`ORDER BY rowid DESC LIMIT ${atEnd}`))
-      + digest(select(`WHERE rowid >= ${start} ORDER BY rowid LIMIT ${inWindow}`))
+      + digest(select(`WHERE rowid >= ${from} ORDER BY rowid LIMIT ${inWindow}`, ...values))
   }
 
   /** A `WITHOUT ROWID` table has no range to pick a window from, so both ends are sampled. */

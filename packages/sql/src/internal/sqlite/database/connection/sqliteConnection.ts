@@ -42,6 +42,7 @@ import { hasStatistics, virtualTables } from "../catalog.ts"
 import { storedVersion, upgradeContent } from "../formatVersion.ts"
 import { PreparedStatement } from "./preparedStatement.ts"
 import { maxResultBytes, take } from "./rowChunks.ts"
+import { SampleQueries } from "./sampleQueries.ts"
 import { StatementAccess } from "./statementAccess.ts"
 
 /** The time and seed of internal statements. */
@@ -86,6 +87,7 @@ export class SqliteConnection {
   readonly #prepared = { log: new Map<string, PreparedStatement>(), query: new Map<string, PreparedStatement>() }
   /** The total length of the SQL in each cache, unless that cache is empty. */
   readonly #preparedLength = { log: 0, query: 0 }
+  readonly #samples: SampleQueries
   readonly #controls = new Map<string, StatementSync>()
   #source: Source = "node"
   #denial: string | undefined
@@ -124,6 +126,7 @@ export class SqliteConnection {
 
   constructor(database: DatabaseSync) {
     this.database = database
+    this.#samples = new SampleQueries(database)
     this.searchState = new SearchState(database)
     this.#version = storedVersion(database)
     this.#setDefensive(true)
@@ -217,6 +220,7 @@ export class SqliteConnection {
   }
 
   #forgetSchema(): void {
+    this.#samples.clear()
     this.#prepared.log.clear()
     this.#prepared.query.clear()
     this.schema.clear()
@@ -311,6 +315,12 @@ export class SqliteConnection {
     const statement = this.database.prepare(sql)
     statement.setReadBigInts(true)
     return statement.iterate(...values)
+  }
+
+  /** Like `iterate`, for a query of the content sample. */
+  sample(sql: string, ...values: ReadonlyArray<Value>): Iterable<Row> {
+    this.#timeAndSeed = new TimeAndSeed(internalRequest)
+    return this.#samples.iterate(sql, values)
   }
 
   /** Commits the SQLite transaction. Returns any error, such as a deferred foreign key violation. */
