@@ -4,6 +4,7 @@ import {
   type Command,
   CommandFailed,
   CommandUnsupported,
+  type KeptState,
   SnapshotUnsupported,
   type StateMachine
 } from "effect-raft/StateMachine"
@@ -55,6 +56,9 @@ const serialized = (call: Replica["call"]): Effect.Effect<Image> =>
     (described, bytes) => ({ ...described, bytes: Stream.sync(() => scrubImage(bytes)) })
   )
 
+const snapshotOf = ({ bytes, release = Effect.void, version, ...position }: Image) =>
+  Stream.ensuring(Stream.concat(Stream.succeed(headOf(position, version)), bytes), release)
+
 /** Receives a snapshot. Stops after the header if the database already contains the snapshot's index. */
 const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: Stream.Stream<Uint8Array, E>) {
   let head = new Uint8Array()
@@ -99,6 +103,18 @@ const storedSample = (call: Replica["call"], position: Position): Effect.Effect<
       Effect.catchDefect(() => Effect.undefined)
     )
 
+/** The compared state: the sample after the `pending` batch if there is one, and otherwise the `reported` sample. */
+const keptOf = (reported: Sampled, pending: Effect.Effect<Applied> | undefined): KeptState => {
+  let sample = reported
+  const adopt = ({ sampled }: Applied) =>
+    sampled === undefined ? Effect.die(new Error("the batch has no sample")) : Effect.sync(() => sample = sampled)
+  return {
+    form: "sql-1",
+    ready: pending && Effect.flatMap(pending, adopt),
+    bytes: () => [Text.encode(`${sample.second} ${sample.hash}`)]
+  }
+}
+
 type Machine = StateMachine["Service"] & {
   /** Loads the content sample from the file, so that the divergence check also works before the first command. */
   readonly loadSample: (position: Position) => Effect.Effect<void>
@@ -109,7 +125,7 @@ export const make = (
   { call, exclusively = identity, image, onReplaced, pipeline, stuck, untilImageOpen = Effect.void }: Parts,
   onChange: (tables: ReadonlyArray<string>, hasChangedSchema: boolean) => void
 ): Machine => {
-  /** The latest sample. Pipelined commands never take a new one. */
+  /** The latest sample that the database has reported. */
   let last: Sampled | undefined
   let stored: Sampled | undefined
   /**
@@ -130,9 +146,11 @@ export const make = (
       Effect.suspend(() => {
         const before = lastIndex
         lastIndex = commands.at(-1)?.position.index
-        // Bypass the pipeline if the node needs the result now, as it does for a new sample.
         const isSampled = last === undefined || secondOf(commands.at(-1)?.now ?? 0) > last.second
-        if (pipeline === undefined || isSampled || !commands.every(mayBePipelined)) {
+        // A sample takes milliseconds, so no caller should wait for it. But once per second, the node waits for a busy
+        // writer, so that it cannot run far ahead of a slow entry.
+        const waits = last === undefined || isSampled && pipeline?.isBusy === true
+        if (pipeline === undefined || waits || !commands.every(mayBePipelined)) {
           return Effect.map(call("apply", batchOf(commands)), (applied) => {
             onApplied(applied)
             return applied.results.map(replyOf)
@@ -142,6 +160,7 @@ export const make = (
         const replies = pipeline.send(commands, onApplied).map((result, offset) =>
           new Pending(result, commands[offset - 1]?.position.index ?? before)
         )
+        if (isSampled) pipeline.flush()
         if (!pipeline.isFull) return Effect.succeed(replies)
         // The pipeline is full, so wait for this batch. Use no timeout, because the node must outlast a stuck entry.
         return Effect.as(Effect.provideService(pipeline.drained, StatementTimeout, Number.POSITIVE_INFINITY), replies)
@@ -153,15 +172,11 @@ export const make = (
     // The divergence check compares the members' latest samples.
     keep: () => {
       const sample = last ?? stored
-      return sample && { form: "sql-1", bytes: () => [Text.encode(`${sample.second} ${sample.hash}`)] }
+      return sample && keptOf(sample, pipeline?.seal())
     },
     // Queries bypass the state machine. Clients use this no-op read only to wait until the node has caught up.
     read: () => Effect.void,
-    snapshot: Effect.map(
-      image ?? serialized(call),
-      ({ bytes, release = Effect.void, version, ...position }) =>
-        Stream.ensuring(Stream.concat(Stream.succeed(headOf(position, version)), bytes), release)
-    ),
+    snapshot: Effect.map(image ?? serialized(call), snapshotOf),
     restore: (snapshot) =>
       Effect.flatMap(receive(call, snapshot), (isNeeded) => {
         if (!isNeeded) return Effect.void

@@ -14,6 +14,7 @@ import {
   type TransactionState,
   unknownTransaction
 } from "../../statements/openTransaction.ts"
+import { decode } from "../../statements/protocol/commandCodec.ts"
 import type {
   Command,
   FormatVersion,
@@ -28,12 +29,13 @@ import { type Contents, contentsOf } from "../hashes/rowHash.ts"
 import type { FailedUpgrade } from "../versions/upgradeAttempts.ts"
 import type { VersionRecord } from "../versions/versionRecord.ts"
 import { secondOf } from "./appliedIndex.ts"
-import { changesSchema } from "./batching.ts"
+import { changesSchema, needsOwnTransaction } from "./batching.ts"
 import { allNames } from "./catalog.ts"
 import type { Entry } from "./commandRunner.ts"
 import { type Applied, type Batch, decodeBatch } from "./committedBatch.ts"
 import type { Executor } from "./executor.ts"
 import type { Denied } from "./optimisticRunner.ts"
+import { type Preview, soleStatementOf } from "./preview.ts"
 import { ReplyBudget } from "./replyBudget.ts"
 import { StoredDatabase } from "./storedDatabase.ts"
 import { type TableSources, tableSources } from "./tableSources.ts"
@@ -43,6 +45,7 @@ export type ExecuteResult = Executed & { readonly base: number } | Denied | { re
 
 export class Database extends StoredDatabase {
   readonly #transactions = new Map<number, OpenTransaction>()
+  #checkedSecond: number | undefined
 
   /** `isEmpty` means that the database has applied no command. */
   format(): { readonly version: FormatVersion; readonly isEmpty: boolean; readonly failedUpgrade?: FailedUpgrade } {
@@ -143,6 +146,23 @@ export class Database extends StoredDatabase {
     return undefined
   }
 
+  /** Runs a command of one statement while it is replicated. See `member/backend/writePreview.ts`. */
+  preview(bytes: Uint8Array): Preview | undefined {
+    const command = decode(bytes)
+    if (command === undefined || "kind" in command || needsOwnTransaction(command)) return undefined
+    const step = soleStatementOf(command)
+    if (step === undefined || this.executor.version < 5 || this.store.mayBeDamaged?.() === true) return undefined
+    this.#checkFileIfDue()
+    return this.executor.optimistic.preview(step, bytes)
+  }
+
+  /** A write that runs ahead of the log may be acknowledged before `apply` has checked the file. */
+  #checkFileIfDue(): void {
+    const second = secondOf(this.supervision.now?.() ?? 0)
+    if (second !== this.#checkedSecond) this.checkFile()
+    this.#checkedSecond = second
+  }
+
   /** Runs a command and rolls it back. Returns the SQL strings that need no further trial. */
   trial(command: Pick<Command, "ignoresForeignKeys" | "steps">): ReadonlyArray<string> | Denied {
     return runTrial(this.executor, this.database, command)
@@ -187,6 +207,7 @@ export class Database extends StoredDatabase {
     predecessors?: Predecessors
   ): ExecuteResult {
     for (const each of finished) this.#transactions.delete(each)
+    this.#checkFileIfDue()
     const earlier = predecessors?.transactions.map((each) => this.#find(...each)) ?? []
     const transaction = this.#transactionOf(id, state)
     if (!earlier.every((each) => each !== undefined)) return { conflict: predecessorFailed }

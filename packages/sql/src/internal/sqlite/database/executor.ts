@@ -105,11 +105,10 @@ export class Executor {
   /** Commits the open transaction if it is the first entry, and returns its reply. That saves executing it again. */
   #commitAhead([first]: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
     if (first === undefined || !("steps" in first.command) || this.#upgrades(first)) return []
-    const loaded = this.optimistic.reusableFor(first.command)
+    const { optimistic, version } = this
+    const reply = optimistic.takePreview(first.bytes) ?? optimistic.reusableFor(first.command)?.replyAt(version)
     // Do not reuse the work if a content sample is due, because the sample must see the state before the command.
-    if (loaded === undefined || secondOf(first.now) > this.appliedIndex.sampled.second) return []
-    const reply = loaded.replyAt(this.version)
-    if (reply === undefined) return []
+    if (reply === undefined || secondOf(first.now) > this.appliedIndex.sampled.second) return []
     this.outcomes.endCommand(reply)
     this.appliedIndex.now = { term: first.term, index: first.index }
     this.#commit()
