@@ -1,12 +1,13 @@
 /** A temporary PostgreSQL server on loopback, with default settings, a new database and optional standbys. */
 import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
-import { chmodSync, existsSync, globSync, mkdtempSync, rmSync } from "node:fs"
+import { appendFileSync, chmodSync, existsSync, globSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { freePorts } from "../fixtures/freePorts.ts"
 import * as Program from "./Program.ts"
+import * as Relay from "./Relay.ts"
 
 /** Debian does not put the server on the PATH. */
 const folders = (): ReadonlyArray<string> => [
@@ -54,13 +55,16 @@ const untilStandbys = async (url: string, count: number, servers: ReadonlyArray<
   throw new Error(`PostgreSQL is not running with ${count} standbys. ${diagnostics}`)
 }
 
+const urlOf = (port: number): string => `postgres://bench@127.0.0.1:${port}/postgres`
+
 /** Calls `body` with the primary's URL and the servers' process IDs. A commit waits for the fsync of one standby. */
 export const use = async <A>(
   standbys: number,
-  body: (url: string, pids: ReadonlyArray<number>) => Promise<A>
+  body: (url: string, pids: ReadonlyArray<number>) => Promise<A>,
+  roundTrip = 0
 ): Promise<A> => {
   const [primary = 0, ...others] = await Effect.runPromise(freePorts(1 + standbys))
-  const url = `postgres://bench@127.0.0.1:${primary}/postgres`
+  const url = urlOf(primary)
   const folder = mkdtempSync(join(tmpdir(), "effect-raft-postgres-"))
   const dataOf = (port: number) => join(folder, String(port))
   const servers: Array<Program.Program> = []
@@ -70,15 +74,19 @@ export const use = async <A>(
     run("initdb", ["-D", dataOf(primary), "-U", "bench", "-A", "trust"])
     servers.push(start(dataOf(primary), primary, standbys > 0))
     await untilStandbys(url, 0, servers)
-    for (const port of others) {
-      run("pg_basebackup", ["-d", url, "-D", dataOf(port), "--write-recovery-conf", "--checkpoint=fast"])
-      servers.push(start(dataOf(port), port, true))
-    }
-    await untilStandbys(url, standbys, servers)
-    const result = await body(url, servers.map(({ child }) => child.pid ?? 0))
-    // A standby that stopped would have saved CPU time.
-    await untilStandbys(url, standbys, servers)
-    return result
+    return await Relay.use(roundTrip, [primary], async ([relayed = 0]) => {
+      for (const port of others) {
+        // Only the replication passes through the relay, which a base backup would block.
+        run("pg_basebackup", ["-d", url, "-D", dataOf(port), "--write-recovery-conf", "--checkpoint=fast"])
+        appendFileSync(join(dataOf(port), "postgresql.auto.conf"), `primary_conninfo = '${urlOf(relayed)}'\n`)
+        servers.push(start(dataOf(port), port, true))
+      }
+      await untilStandbys(url, standbys, servers)
+      const result = await body(url, servers.map(({ child }) => child.pid ?? 0))
+      // A standby that stopped would have saved CPU time.
+      await untilStandbys(url, standbys, servers)
+      return result
+    })
   } finally {
     for (const server of servers) await Program.stop(server)
     rmSync(folder, { recursive: true, force: true })

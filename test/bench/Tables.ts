@@ -17,6 +17,7 @@ import { reads } from "./tables/reads.ts"
 import { recovery } from "./tables/recovery.ts"
 import { remoteCpu } from "./tables/remoteCpu.ts"
 import { restart } from "./tables/restart.ts"
+import { durableRoundTrip, sqlRoundTrip } from "./tables/roundTrip.ts"
 import { snapshot } from "./tables/snapshot.ts"
 import { sql, sqlReads } from "./tables/sql.ts"
 import { stores } from "./tables/stores.ts"
@@ -48,7 +49,7 @@ const forUsers = [
 const forContributors = [engine, forwarding, dates, remoteCpu, http, bundleSize, growth, restart, tableRestart]
 
 /** The tables for users that have no recorded results. */
-const unrecorded = [rareWrite]
+const unrecorded = [rareWrite, durableRoundTrip, sqlRoundTrip]
 
 export const tables: ReadonlyArray<Table> = [...forUsers, ...unrecorded, ...forContributors]
 

@@ -37,7 +37,9 @@ export const optionsOf = (node: NodeArguments) => ({
   id: node.id,
   cluster,
   directory: node.directory,
-  members: addresses(node).members
+  members: addresses(node).members,
+  // See `Relay.ts`.
+  listen: process.env["BENCH_LISTEN"]
 })
 
 /** A node of the services, on real storage and a real network. */

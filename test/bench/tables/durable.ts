@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
-import * as Cluster from "../Cluster.ts"
 import * as LogCheck from "../LogCheck.ts"
 import type { Load } from "../nodes/Load.ts"
 import * as Peers from "../Peers.ts"
 import { line, node } from "../Program.ts"
+import * as Relay from "../Relay.ts"
 import { ours } from "../Statistics.ts"
 import type { Measured, Options, Subject, Table } from "../Table.ts"
 
@@ -34,17 +34,20 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => ({
     })
 })
 
-const peer = (name: string, title: string, settings: string): Subject => ({
+const peer = (roundTrip: number, name: string, title: string, settings: string): Subject => ({
   name: title,
   settings,
   prepare: () => Peers.build(name),
   enter: ({ flags }, body) =>
-    Cluster.enter((nodeArgs) => ({ program: Peers.programOf(name), args: [...nodeArgs, flags["bytes"] ?? ""] }), body)
+    Relay.enterWith(roundTrip)(
+      (nodeArgs) => ({ program: Peers.programOf(name), args: [...nodeArgs, flags["bytes"] ?? ""] }),
+      body
+    )
 })
 
 /** Afterwards, verifies that the disks contain every acknowledged write. */
-const enterOurs: Bursts.Enter = ({ flags, nodes }, body) =>
-  Cluster.enter(
+const enterOurs = (roundTrip: number): Bursts.Enter => ({ flags, nodes }, body) =>
+  Relay.enterWith(roundTrip)(
     (nodeArgs) => node(join(nodes, "durable.ts"), [...nodeArgs, flags["bytes"] ?? ""]),
     async (subject, cluster) => {
       let acknowledged = 0
@@ -79,6 +82,28 @@ const measureDisk = async (): Promise<Measured> => {
 const canonical = "canonical raft (C)"
 const hashicorp = "hashicorp/raft (Go)"
 
+/** `roundTrip` is the delay between the nodes. See `Relay.use`. */
+export const raftLibraries = (roundTrip: number): ReadonlyArray<Subject> => [
+  {
+    name: ours,
+    settings: "a typed service on `RaftNode`; all defaults, invariants on",
+    enter: enterOurs(roundTrip)
+  },
+  peer(
+    roundTrip,
+    "canonical-raft",
+    canonical,
+    "`raft_uv`, direct I/O, its own TCP transport, pre-vote; a snapshot every 50,000 entries, 10,000 retained"
+  ),
+  peer(
+    roundTrip,
+    "hashicorp-raft",
+    hashicorp,
+    "1.7, `raft-boltdb` with fsync and without freelist sync, its own TCP transport, batched apply, 1024 entries per message, a log cache of 16,384 entries; "
+      + "a snapshot every 50,000 entries, 10,000 retained"
+  )
+]
+
 export const durable: Table = {
   name: "durable",
   title: "Durable writes",
@@ -90,22 +115,7 @@ export const durable: Table = {
   flags: { bytes: "16", clients: "1,16,256,1024" },
   plan,
   contestants: [
-    {
-      name: ours,
-      settings: "a typed service on `RaftNode`; all defaults, invariants on",
-      enter: enterOurs
-    },
-    peer(
-      "canonical-raft",
-      canonical,
-      "`raft_uv`, direct I/O, its own TCP transport, pre-vote; a snapshot every 50,000 entries, 10,000 retained"
-    ),
-    peer(
-      "hashicorp-raft",
-      hashicorp,
-      "1.7, `raft-boltdb` with fsync and without freelist sync, its own TCP transport, batched apply, 1024 entries per message, a log cache of 16,384 entries; "
-        + "a snapshot every 50,000 entries, 10,000 retained"
-    ),
+    ...raftLibraries(0),
     { name: "raw disk", settings: "sequential 128 B appends, each fsynced", measure: measureDisk }
   ]
 }

@@ -8,6 +8,7 @@ import * as SqlSchema from "../nodes/sqlSchema.ts"
 import * as Peers from "../Peers.ts"
 import * as Postgres from "../Postgres.ts"
 import * as Program from "../Program.ts"
+import * as Relay from "../Relay.ts"
 import * as SqlCheck from "../SqlCheck.ts"
 import { ours } from "../Statistics.ts"
 import type { Measured, Options, Subject, Table } from "../Table.ts"
@@ -45,19 +46,26 @@ const readPlan = (options: Options): Bursts.Plan => ({
 interface Setup {
   /** See `SqlSchema.extend`. */
   readonly schema?: "narrow" | "wide"
+  /** The delay between the servers. See `Relay.use`. */
+  readonly roundTrip?: number
 }
 
-export const replicatedSqlite = ({ schema = "narrow" }: Setup = {}): Subject => ({
+export const replicatedSqlite = ({ roundTrip = 0, schema = "narrow" }: Setup = {}): Subject => ({
   name: ours,
   settings: "`Sql.service` on `RaftNode`, all defaults",
   enter: ({ nodes }, body) =>
-    Cluster.enter(
+    Relay.enterWith(roundTrip)(
       (nodeArgs) => Program.node(join(nodes, "sql.ts"), [...nodeArgs, schema]),
       (subject, cluster) => SqlCheck.after(body, subject, Cluster.ids.map((id) => (line) => cluster.request(id, line)))
     )
 })
 
-const postgres = (name: string, standbys: number, copies: string, { schema = "narrow" }: Setup = {}): Subject => ({
+const postgres = (
+  name: string,
+  standbys: number,
+  copies: string,
+  { roundTrip = 0, schema = "narrow" }: Setup = {}
+): Subject => ({
   name,
   settings: `Debian's server package and \`@effect/sql-pg\` with 64 open connections; ${copies}`,
   prepare: () => Promise.resolve(Postgres.unavailableReason()),
@@ -65,7 +73,7 @@ const postgres = (name: string, standbys: number, copies: string, { schema = "na
     Postgres.use(standbys, (url, servers) => {
       const callers = Program.node(join(nodes, "sqlPostgres.ts"), [url, schema])
       return Bursts.callers(callers, servers, (subject) => SqlCheck.after(body, subject))
-    })
+    }, roundTrip)
 })
 
 export const replicatedPostgres = (setup?: Setup): Subject =>

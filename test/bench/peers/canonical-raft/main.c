@@ -166,6 +166,8 @@ int main(int count, char **arguments)
     check(raft_uv_init(&io, &loop, arguments[2], &transport), "uv");
     raft_uv_set_connect_retry_delay(&io, 100);
     fsm = (struct raft_fsm){.version = 1, .apply = apply, .snapshot = snapshot, .restore = restore};
+    /* See Relay.ts. */
+    if (getenv("BENCH_LISTEN")) check(raft_uv_tcp_set_bind_address(&transport, getenv("BENCH_LISTEN")), "bind");
     check(raft_init(&node, &io, &fsm, id, addresses[id - 1]), "raft");
     raft_set_pre_vote(&node, true);
     raft_set_snapshot_threshold(&node, 50000);

@@ -11,6 +11,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -86,7 +87,12 @@ func start(id int, directory string, ports []string, machine raft.FSM) *raft.Raf
 	cache := must(raft.NewLogCache(16_384, store))
 	snapshots := must(raft.NewFileSnapshotStore(directory, 1, io.Discard))
 	address := "127.0.0.1:" + ports[id-1]
-	transport := must(raft.NewTCPTransport(address, nil, 3, 10*time.Second, io.Discard))
+	announced := must(net.ResolveTCPAddr("tcp", address))
+	// See Relay.ts.
+	if listen := os.Getenv("BENCH_LISTEN"); listen != "" {
+		address = listen
+	}
+	transport := must(raft.NewTCPTransport(address, announced, 3, 10*time.Second, io.Discard))
 	members := raft.Configuration{}
 	for place, port := range ports {
 		members.Servers = append(members.Servers, raft.Server{
