@@ -20,6 +20,7 @@ import { diskUsage, lackOfSpace } from "../../sqlite/files/diskUsage.ts"
 import { type Damage, type Files, hasStamp, type Stamp } from "../../sqlite/files/fileGuard.ts"
 import type { View } from "../../statements/backend.ts"
 import { StatementStopped } from "../../statements/statementTimeout.ts"
+import { awaitsRestore } from "../../workers/stuckApply.ts"
 import type { Writer } from "../../workers/writer.ts"
 import { ExternalWrites } from "../divergence/externalWrites.ts"
 import type { Exclusively } from "./exclusiveAccess.ts"
@@ -271,6 +272,16 @@ export class FileHealth {
     if (before !== undefined && before === this.#passed) stuck?.retryAsLocal()
   })
 
+  /**
+   * Stops the node if a pipelined batch has failed, as on a full disk, and no restore will repair that. The next
+   * command would stop it too, but may never come, because the failed writer rejects every transaction and trial.
+   */
+  readonly #stopIfFailed: Effect.Effect<void> = Effect.suspend(() => {
+    const { failure } = this.#options.writer.pipeline
+    const isFatal = failure !== undefined && failure !== awaitsRestore && this.#found === undefined
+    return isFatal ? Effect.die(new Error(failure)) : Effect.void
+  })
+
   #watch({ isAlone, raise }: FileControl): Effect.Effect<never> {
     const { check, file, onPoll } = this.#options
     this.#isAlone = isAlone
@@ -308,7 +319,7 @@ export class FileHealth {
     const polls = [[this.#verify, this.#pollWal], [this.#pollSuspended, pollSpace]].map((group) =>
       Effect.delay(Effect.forEach(group, (poll) => Effect.ignoreCause(poll), { discard: true }), pollInterval)
     )
-    return [confirm, ...polls].reduce<Effect.Effect<never>>(
+    return [confirm, Effect.delay(this.#stopIfFailed, pollInterval), ...polls].reduce<Effect.Effect<never>>(
       (others, task) => Effect.raceFirst(others, Effect.forever(task)),
       Effect.forever(respond)
     )

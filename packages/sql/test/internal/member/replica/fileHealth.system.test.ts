@@ -8,6 +8,7 @@ import * as GuardedFile from "../../../../src/internal/member/replica/guardedFil
 import * as Machine from "../../../../src/internal/member/replica/stateMachine.ts"
 import { StatementStopped } from "../../../../src/internal/statements/statementTimeout.ts"
 import { ApplyPipeline } from "../../../../src/internal/workers/applyPipeline.ts"
+import { awaitsRestore } from "../../../../src/internal/workers/stuckApply.ts"
 import * as Writer from "../../../../src/internal/workers/writer.ts"
 import { startMember } from "../../../singleMember.ts"
 import { temporaryDirectory } from "../../../temporaryDirectory.ts"
@@ -40,7 +41,7 @@ it.live(
     })
 )
 
-const withStuckWriter = Effect.fnUntraced(function*(check: Effect.Effect<undefined>) {
+const withStuckWriter = Effect.fnUntraced(function*(check: Effect.Effect<undefined>, failure?: string) {
   const writer = {
     call: () => Effect.never,
     damage: undefined,
@@ -49,6 +50,7 @@ const withStuckWriter = Effect.fnUntraced(function*(check: Effect.Effect<undefin
     pipeline: new ApplyPipeline(ignore, 1000),
     whyBlocked: () => "an entry is stuck"
   }
+  writer.pipeline.failure = failure
   const file = join(yield* temporaryDirectory, "app.db")
   return new FileHealth({ file, writer, check, onPoll: ignore, onReplaced: ignore })
 })
@@ -87,3 +89,22 @@ it.effect.each([
     yield* TestClock.adjust(1000)
     assert.strictEqual(checks, expected)
   }))
+
+it.effect.each([
+  { failure: "database or disk is full", isDamaged: false, stops: true },
+  { failure: "database disk image is malformed", isDamaged: true, stops: false },
+  { failure: awaitsRestore, isDamaged: false, stops: false }
+])(
+  "a failed batch stops an idle node, unless a restore repairs it: $failure",
+  ({ failure, isDamaged, stops }) =>
+    Effect.gen(function*() {
+      const health = yield* withStuckWriter(Effect.undefined, failure)
+      if (isDamaged) health.corruptionReporter()(failure)
+      const { files } = health.extend(Machine.make({ call: () => Effect.never, onReplaced: ignore }, ignore))
+      const control = { isAlone: () => false, raise: () => Effect.void }
+      const watch = yield* Effect.forkChild(files?.watch?.(control) ?? Effect.void)
+      yield* TestClock.adjust(1000)
+      if (stops) assert.include(String(watch.pollUnsafe()), failure)
+      else assert.isUndefined(watch.pollUnsafe())
+    })
+)
