@@ -67,6 +67,8 @@ const rejectOutcome = (rejection: Rejection): Outcome => ({ rejection })
 
 const isRunning = ({ worker }: Reader): boolean => worker.failure === undefined
 
+const isIdle = ({ views, wasUsed, worker }: Reader): boolean => !wasUsed && views.size + worker.load === 0
+
 /** Dispatches queued queries to idle readers. Queries whose SQL was fast last time are batched; others run alone. */
 class Pool {
   readonly #options: Options
@@ -175,10 +177,14 @@ class Pool {
     }
   })
 
-  /** A background loop that stops idle readers. */
+  /**
+   * A background loop that stops idle readers. The first reader for queries and the first for views stay, so that a
+   * rare read does not wait for a process to start.
+   */
   readonly retire: Effect.Effect<never> = Effect.forever(Effect.delay(
     Effect.suspend(() => {
-      const idle = this.#readers.filter(({ views, wasUsed, worker }) => !wasUsed && views.size + worker.load === 0)
+      const kept = [this.#queryReaders.find(isRunning), this.#viewReaders.find(isRunning)]
+      const idle = this.#readers.filter((reader) => isIdle(reader) && !kept.includes(reader))
       for (const reader of this.#readers) reader.wasUsed = reader.views.size > 0
       this.#queryReaders = this.#queryReaders.filter((reader) => !idle.includes(reader))
       this.#viewReaders = this.#viewReaders.filter((reader) => !idle.includes(reader))

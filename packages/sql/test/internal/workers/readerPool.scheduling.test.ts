@@ -67,21 +67,23 @@ it.effect("a queued query runs when a reader is free, unless it was interrupted"
     assert.deepStrictEqual(processes.map(({ received }) => received), [["slow"], ["slow", "queued"]])
   }).pipe(Effect.scoped))
 
-it.effect("readers start on demand, and idle ones stop", () =>
+it.effect("readers start on demand, and idle ones stop, except for one of each kind", () =>
   Effect.gen(function*() {
     const { alive, fork, pool, processes, read } = yield* make
     assert.strictEqual(alive(), 0)
     yield* fork(read("slow"))
     yield* read("fast")
     yield* Effect.scoped(Effect.gen(function*() {
-      const view = yield* pool.view
+      const [, view] = [yield* pool.view, yield* pool.view]
       yield* TestClock.adjust("1 minute")
       assert.deepStrictEqual(yield* view.read(request("fast")), { rows: [] })
     }))
     processes[0]!.respond(processes[0]!.slow!)
     for (let period = 0; period < 4; period++) yield* TestClock.adjust("15 seconds")
-    assert.deepStrictEqual([processes.length, alive()], [3, 0])
+    assert.deepStrictEqual([processes.length, alive()], [4, 2])
     assert.deepStrictEqual(yield* read("fast"), { rows: [] })
+    assert.deepStrictEqual(yield* (yield* pool.view).read(request("fast")), { rows: [] })
+    assert.strictEqual(processes.length, 4, "a rare read waited for a process to start")
   }).pipe(Effect.scoped))
 
 it.effect("an abandoned statement in a shared process gets 5 seconds, and the other view then fails", () =>
