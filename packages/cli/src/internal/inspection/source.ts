@@ -11,6 +11,9 @@ import * as Table from "../terminal/table.ts"
 
 export type ReadError = InspectionError | Unreachable | Unknown
 
+/** Stands in for a method of `Operator` that the installed library lacks. */
+export const libraryTooOld: Effect.Effect<never> = Effect.die("effect-raft is older than its CLI")
+
 export const explain = (error: ReadError): string => {
   if (error._tag === "InspectionError") return escaped(error.message)
   if (error._tag === "Unknown") return "it stopped responding"
@@ -35,7 +38,7 @@ export const read = Effect.fnUntraced(function*<A, R>(
 ) {
   const errors = new Map<string, ReadError>()
   for (const id of ids) {
-    const result = yield* Effect.result(request(operator.node(id)) ?? Effect.die("effect-raft is older than its CLI"))
+    const result = yield* Effect.result(request(operator.node(id)) ?? libraryTooOld)
     if (Result.isSuccess(result)) return { id, response: result.success }
     const error = result.failure
     if (error._tag === "InspectionError" && error.reason !== "Unavailable" && !isNotFound(error)) {

@@ -1,7 +1,7 @@
 /** `effect-raft call` on three members. */
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Result } from "effect"
-import { MemoryNetwork, Operator, Raft } from "effect-raft"
+import { Context, Effect, Result, Schema } from "effect"
+import { MemoryNetwork, Operator, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -153,6 +153,23 @@ it.effect("reports an unknown outcome when no member can reply", () =>
     assert.match(err, /may have been applied.*before you repeat it/)
     yield* network.heal
     assert.deepStrictEqual(yield* reply("Ids", "{}"), [1])
+  })))
+
+it.effect("during a rolling deploy, the one member with a new query serves it", () =>
+  WorkCluster.run(Effect.gen(function*() {
+    const layerWith = (name: string) => {
+      const queries = { [name]: Replicated.query({ success: Schema.Int }) }
+      class Total extends Replicated.Service<Total>()("app/Total", { state: Schema.Int, commands: {}, queries }) {}
+      return Total.toLayer(7, { [name]: (total) => total })
+    }
+    const { cli, n1 } = yield* WorkCluster.make((options) => layerWith(`of-${options.id}`)(options))
+    for (const name of ["of-n1", "of-n2", "of-n3"]) {
+      const { err, out } = yield* cli("call", "app/Total", name)
+      assert.strictEqual(out, "7", err)
+    }
+    yield* n1.stop
+    const { code, err } = yield* cli("call", "app/Total", "Missing")
+    assert.deepStrictEqual([code, err.includes("Missing")], [2, true], err)
   })))
 
 it.effect("serves only a stale query without a quorum", () =>

@@ -53,20 +53,25 @@ const discover = Effect.fnUntraced(function*({ endpoints, statusOf }: Link) {
   return Arr.dedupe([id, ...endpoints.members()]).filter((node) => !isWitness(node))
 })
 
-/** Tries the nodes in order. If all fail, the refusal of a running node says more than the absence of another. */
+/** If all nodes fail, these refusals of a running node say more than the absence of another. The first says most. */
+const refusals = ["NotFound", "Forbidden", "Version"] as const
+
+/**
+ * Tries the nodes in order. A wrong request ends the search, but an unknown name does not: during a rolling deploy,
+ * only some members have a new query.
+ */
 const onFirst = Effect.fnUntraced(function*<A>(
   nodes: ReadonlyArray<string>,
   request: (node: string) => Effect.Effect<A, CallApi.CallError | Unreachable>
 ) {
-  const errors: Array<Unreachable> = []
+  const errors: Array<CallApi.CallError | Unreachable> = []
   for (const node of nodes) {
     const result = yield* Effect.result(request(node))
     if (Result.isSuccess(result)) return [result.success, Arr.dedupe([node, ...nodes])] as const
-    if (result.failure._tag === "CallError") return yield* result.failure
+    if (result.failure._tag === "CallError" && result.failure.reason !== "NotFound") return yield* result.failure
     errors.push(result.failure)
   }
-  const refusal = errors.find(({ reason }) => reason === "Forbidden") ??
-    errors.find(({ reason }) => reason === "Version")
+  const [refusal] = refusals.flatMap((refusal) => errors.filter(({ reason }) => reason === refusal))
   return yield* refusal ?? errors[0] ??
     new Unreachable({ node: "the cluster", reason: "Unlisted", detail: "no member is known" })
 })
