@@ -5,6 +5,7 @@ import { describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Application from "../stacks/Application.ts"
 import { runAccounts } from "./accounts.ts"
+import { runAuctions } from "./auctions.ts"
 import { runDrizzleKit } from "./drizzleKit.ts"
 import * as Installation from "./Installation.ts"
 import { newer, runReadmes, runReadmesOnOldestEffect } from "./readmes.ts"
@@ -20,6 +21,8 @@ describe("a project that has installed the tarballs", () => {
     Effect.flatMap(Installation.withOldestEffect, runReadmesOnOldestEffect))
 
   it.live("runs the accounts example", () => Effect.flatMap(Installation.application, runAccounts))
+
+  it.live("runs the auctions example with the CLI", () => Effect.flatMap(Installation.application, runAuctions))
 
   it.live("applies the migrations of drizzle-kit", () => Effect.flatMap(Installation.application, runDrizzleKit))
 })
