@@ -9,13 +9,19 @@ const markdown = (cells: ReadonlyArray<ReadonlyArray<string>>): string => {
   return [head, head.map(() => "---"), ...body].map((line) => `| ${line.join(" | ")} |`).join("\n")
 }
 
-/** Lists the rates in which another subject is more than a tenth ahead, unless it is a variant of effect-raft. */
+const isRate = ({ unit }: { readonly unit: string }): boolean => /\/s$|per second$/.test(unit)
+
+/**
+ * Lists the rates in which another subject is more than a tenth ahead, unless it is a variant of effect-raft. In a
+ * table without rates, it lists the median latencies.
+ */
 const lossesOf = ({ ratios }: Results): ReadonlyArray<string> => {
-  const losses = ratios.filter(({ against, median, unit }) =>
-    !against.startsWith(ours) && /\/s$|per second$/.test(unit) && median < 0.9
-  )
-  return [...Map.groupBy(losses, ({ against }) => against)].map(([against, rates]) => {
-    const list = rates.map(({ median, what }) => `${what} (${median.toPrecision(2)} ×)`).join("; ")
+  const peers = ratios.filter(({ against }) => !against.startsWith(ours))
+  const [losses, suffix] = peers.some(isRate)
+    ? [peers.filter((ratio) => isRate(ratio) && ratio.median < 0.9), ""]
+    : [peers.filter(({ median, unit }) => unit.startsWith("p50") && median > 1.1), " the latency"]
+  return [...Map.groupBy(losses, ({ against }) => against)].map(([against, rows]) => {
+    const list = rows.map(({ median, what }) => `${what} (${median.toPrecision(2)} ×${suffix})`).join("; ")
     return `**Slower than ${against}:** ${list}.`
   })
 }

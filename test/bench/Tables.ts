@@ -29,10 +29,13 @@ import { zones } from "./tables/zones.ts"
 const forUsers = [
   table,
   durable,
+  durableRoundTrip,
   reads,
   failover,
   clients,
   sql,
+  sqlRoundTrip,
+  rareWrite,
   zones,
   sqlReads,
   everyday,
@@ -48,9 +51,6 @@ const forUsers = [
 /** The tables that locate a cost inside the library. */
 const forContributors = [engine, forwarding, dates, remoteCpu, http, bundleSize, growth, restart, tableRestart]
 
-/** The tables for users that have no recorded results. */
-const unrecorded = [rareWrite, durableRoundTrip, sqlRoundTrip]
-
-export const tables: ReadonlyArray<Table> = [...forUsers, ...unrecorded, ...forContributors]
+export const tables: ReadonlyArray<Table> = [...forUsers, ...forContributors]
 
 export const published: ReadonlyArray<string> = forUsers.map(({ name }) => name)
