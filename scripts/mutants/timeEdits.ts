@@ -13,7 +13,7 @@ export const timeEdits: ReadonlyArray<Row> = [
   {
     name: "due-version-runs-before-all-have-it",
     file: "raft/timeCapabilities.ts",
-    find: " && common.includes(versionCapability(id, version))",
+    find: " && offered.includes(versionCapability(id, version))",
     replace: "",
     removes: "runs a version of `onDue` only once all members have it",
     test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"

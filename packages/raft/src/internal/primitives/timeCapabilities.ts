@@ -59,26 +59,51 @@ export const kindIn = (agreed: Capabilities, id: string): TimeKind | undefined =
   return agreed.includes(kindCapability(id, "cluster")) || agreed.includes(dueCapability(id)) ? "cluster" : undefined
 }
 
+/** What the members have advertised to a node, which may not have met all of them since its start. */
+export interface Advertised {
+  /** The capabilities that the node shares with the members that it has met. */
+  readonly byAllMet: Capabilities
+  /** Whether the node has met all other members, and none of them has this capability. */
+  readonly byNoPeer: (capability: string) => boolean
+}
+
 /** What the leader knows when it chooses the capabilities. */
 export interface Choice {
   readonly agreed: Capabilities
   /** The capabilities that all members advertise. */
   readonly common: Capabilities
+  /** Undefined without a cluster, as in a test. */
+  readonly advertised?: Advertised | undefined
   readonly hasLevel3: boolean
   /** Whether a service accepts commands. */
   readonly isEnabled: (id: string) => boolean
 }
 
-const chooseFor = (use: TimeUse, { agreed, common, hasLevel3, isEnabled }: Choice): Capabilities => {
-  const { dueVersions, id } = use
-  const isDated = hasLevel3 && common.includes(kindCapability(id, "date"))
+const chooseKind = ({ id, kind }: TimeUse, choice: Choice): TimeKind | undefined => {
+  const { advertised, agreed, common, hasLevel3, isEnabled } = choice
+  const dates = kindCapability(id, "date")
+  if (hasLevel3 && common.includes(dates)) return "date"
   const logged = kindIn(agreed, id)
-  const kind = isDated ? "date" : logged ?? (use.kind === "cluster" && isEnabled(id) ? "cluster" : undefined)
+  if (logged === undefined) return kind === "cluster" && isEnabled(id) ? "cluster" : undefined
+  // Once all members have returned to a version that stores no times, the next version may use either kind.
+  const isTimeless = kind === undefined && dueVersionIn(agreed, id) === undefined
+  return logged === "date" && isTimeless && advertised?.byNoPeer(dates) === true ? undefined : logged
+}
+
+const chooseVersion = ({ dueVersions, id }: TimeUse, choice: Choice): number | undefined => {
+  const { advertised, agreed, common, hasLevel3 } = choice
+  const logged = dueVersionIn(agreed, id)
+  // An absent member with an older version can fetch the state. One without `due` cannot, so enabling waits for all.
+  const offered = logged === undefined ? common : advertised?.byAllMet ?? common
+  const canRun = (version: number) => (hasLevel3 || version === 1) && offered.includes(versionCapability(id, version))
+  return dueVersions.findLast(canRun) ?? logged
+}
+
+const chooseFor = (use: TimeUse, choice: Choice): Capabilities => {
+  const [{ id }, { agreed, hasLevel3 }] = [use, choice]
+  const kind = chooseKind(use, choice)
   // Without `ID+date` beside it, a date service's `ID+due` would record cluster time.
-  const awaitsKind = use.kind === "date" && kind === undefined
-  const canRun = (version: number) =>
-    !awaitsKind && (hasLevel3 || version === 1) && common.includes(versionCapability(id, version))
-  const version = dueVersions.findLast(canRun) ?? dueVersionIn(agreed, id)
+  const version = use.kind === "date" && kind === undefined ? dueVersionIn(agreed, id) : chooseVersion(use, choice)
   return [
     ...hasLevel3 && kind !== undefined && (use.kind !== undefined || agreed.includes(kindCapability(id, kind)))
       ? [kindCapability(id, kind)]
@@ -104,7 +129,7 @@ export class TimeCapabilities {
 
   /**
    * Corrects the capabilities that the leader is about to log. Each service keeps one kind of time and the highest
-   * version that all members have, so a rollback lowers the version. A retired service keeps neither.
+   * version of all members that the leader has met, so a rollback lowers the version. A retired service keeps neither.
    */
   choose(wanted: Capabilities, choice: Choice): Capabilities {
     const chosen = this.#uses.flatMap((use) => chooseFor(use, choice))

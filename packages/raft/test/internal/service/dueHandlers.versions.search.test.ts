@@ -63,6 +63,23 @@ describe.each(["cluster", "date"] as const)("with time: %s", (time) => {
     assert.strictEqual(yield* restartAll(all, releaseOf(3, false)), 3)
   })
 
+  for (const [version, release] of [[1, v1], [2, v2]] as const) {
+    scenario(`an edit rolls back without a member, which returns with version ${version}`, options, function*(...all) {
+      const [n1, n2, n3] = all
+      // After its restart, n2 has not met n3.
+      yield* Effect.all([roll(all, v2), n3.kill, n2.deploy(), close([n1, n2])])
+      for (const node of [n1, n2]) assert.strictEqual(yield* Effect.andThen(node.deploy(v1), close([n1, n2])), 1)
+      assert.strictEqual(yield* Effect.andThen(n3.start(release), close(all)), 1)
+    })
+
+    scenario(`an edit rolls out without a member, which returns with version ${version}`, options, function*(...all) {
+      const [n1, n2, n3] = all
+      yield* Effect.all([close(all), n3.kill, n1.deploy(v2), close([n1, n2]), n2.deploy(v2)])
+      assert.strictEqual(yield* close([n1, n2]), 2)
+      assert.strictEqual(yield* Effect.andThen(n3.start(release), close(all)), version)
+    })
+  }
+
   scenario("a sole node rolls out and back", { ...options, nodes: 1 }, function*(n1) {
     for (const version of [1, 2, 1]) assert.deepStrictEqual(yield* roll([n1], releaseOf(version)), [version])
     assert.deepStrictEqual(yield* roll([n1], releaseOf(2, false)), [2])

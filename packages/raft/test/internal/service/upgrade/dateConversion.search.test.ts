@@ -139,3 +139,21 @@ scenario("a new date service waits for finalization", { featureLevel: 2, nodes: 
   n1.host.featureLevel = 3
   assert.deepStrictEqual(yield* roll([n1], dated), [true])
 })
+
+for (const nodes of [1, 3]) {
+  const options = { nodes, release: withoutTimes }
+  const queryingDates = Auctions.toLayer(initial, timeless, { time: "date" })
+
+  scenario(`a service may use cluster time after a rollback of dates (${nodes})`, options, function*(...three) {
+    const [[n1], all] = [three, three.slice(0, nodes)]
+    for (const release of [queryingDates, withoutTimes, queryingDates, withoutTimes]) {
+      yield* roll([n1], release)
+      yield* Effect.all([n1.lead, Effect.sleep(1500), ...all.map(({ get }) => get), roll(all.slice(1), release)])
+      if (release === queryingDates) assert.closeTo((yield* n1.get).now, yield* today, 70)
+    }
+    assert.notInclude(yield* roll(all, Auctions.toLayer(initial, timeless, expiry)), true)
+    const { now } = yield* n1.get
+    yield* Effect.all([n1.run(Auctions.use((each) => each.List({ until: now + 1000 }))), Effect.sleep(2000)])
+    for (const node of all) assert.lengthOf((yield* node.get).closed, 1)
+  })
+}
