@@ -45,6 +45,17 @@ groups:
           summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} has an active alarm of kind {{ $labels.kind }}"
           description: "Run `effect-raft alarms` for details. Fix the cause, then clear the alarm."
 
+      - alert: RaftDeadlinesAreOverdue
+        expr: max by (cluster, service) (effect_raft_deadline_overdue_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The deadlines of {{ $labels.service }} in cluster {{ $labels.cluster }} are
+            {{ $value | humanizeDuration }} overdue
+          description: Run `effect-raft alarms`. Without a deadline alarm, onDue is working off a backlog too slowly.
+
       - alert: RaftCertificateExpires
         expr: effect_raft_certificate_remaining_seconds < 14 * 86400
         labels:

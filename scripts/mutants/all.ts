@@ -1,6 +1,7 @@
 /** All named mutants, in the order of the report. */
 import { join } from "node:path"
 import { dates } from "./dates.ts"
+import { deadlines } from "./deadlines.ts"
 import { durability } from "./durability.ts"
 import { elections } from "./elections.ts"
 import { exactlyOnce } from "./exactlyOnce.ts"
@@ -35,6 +36,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...releases,
   ...states,
   ...dates,
+  ...deadlines,
   ...timeEdits,
   ...work,
   ...shutdown,

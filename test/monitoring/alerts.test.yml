@@ -365,3 +365,19 @@ tests:
       - alertname: RaftWorkHasFailed
         eval_time: 140m
         exp_alerts: []
+
+  - name: one service stays overdue, and another works off its backlog after an outage
+    interval: 1m
+    input_series:
+      - series: effect_raft_deadline_overdue_seconds{cluster="kv", node="n1", service="app/Shop"}
+        values: 0+60x10
+      - series: effect_raft_deadline_overdue_seconds{cluster="kv", node="n1", service="app/Mail"}
+        values: 0x7 7200 3600 600
+    alert_rule_test:
+      - alertname: RaftDeadlinesAreOverdue
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: kv, service: app/Shop }
+            exp_annotations:
+              summary: The deadlines of app/Shop in cluster kv are 10m 0s overdue
+              description: Run `effect-raft alarms`. Without a deadline alarm, onDue is working off a backlog too slowly.

@@ -1,6 +1,7 @@
 /** Collects every metric that effect-raft exports. */
 import * as MetricsRoute from "@effect-raft/transport/MetricsRoute"
 import { Effect, Metric } from "effect"
+import { Locks, Replicated } from "effect-raft"
 import { TestClock } from "effect/testing"
 import { exportGauges } from "../../packages/raft/src/internal/work/workGauges.ts"
 import { recordRun } from "../../packages/raft/src/internal/work/workMetrics.ts"
@@ -19,6 +20,7 @@ export const printed = Effect.gen(function*() {
   const leader = yield* nodes.awaitLeader
   yield* TestNodes.result(leader.raft.propose("a"))
   yield* MixedCluster.make({ ids: ["mixed"] })
+  yield* MixedCluster.make({ ids: ["timed"], node: (_, options) => Replicated.node([Locks.layer], options) })
   const sql = yield* startMember({ id: "sql", bootstrap: { members: [{ id: "sql", address: "sql" }] } })
   yield* MixedCluster.run(sql`CREATE TABLE t (a)`)
   const counts = { waiting: 1, running: 0, failed: 0 }

@@ -42,7 +42,7 @@ const supervise = async ({ httpPort, id }: typeof nodes[number]) => {
     const child = spawn(process.execPath, [join(import.meta.dirname, "node.ts")], { env, stdio: "inherit" })
     const stop = () => child.kill()
     shutdown.signal.addEventListener("abort", stop)
-    writeFileSync(`.data/${id}.pid`, `${child.pid}`)
+    writeFileSync(`.data/${id}.pid`, `${child.pid}\n`)
     await once(child, "exit")
     rmSync(`.data/${id}.pid`, { force: true })
     shutdown.signal.removeEventListener("abort", stop)

@@ -74,11 +74,15 @@ export const make = Effect.gen(function*() {
     return output.stdout
   })
 
+  const edit = (file: string, before: string, after: string) => {
+    assert.include(read(file), before)
+    write(file, read(file).replace(before, after))
+  }
+
   const applyDiff = (file: string, text: string) => {
     const lines = blockWith(text).split("\n")
     const side = (sign: string) => lines.filter((line) => line.startsWith(sign)).map((line) => line.slice(1)).join("\n")
-    assert.include(read(file), side("-"))
-    write(file, read(file).replace(side("-"), side("+")))
+    edit(file, side("-"), side("+"))
   }
 
   return {
@@ -86,6 +90,7 @@ export const make = Effect.gen(function*() {
     start: (text: string) => shell(`exec ${blockWith(text)}`, directory),
     run: (text: string) => type(blockWith(text)),
     type: (script: string) => type(onFreePorts(script)),
-    applyDiff
+    applyDiff,
+    edit
   }
 })

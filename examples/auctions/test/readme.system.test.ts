@@ -93,6 +93,7 @@ it.live.skipIf(!Readme.hasTools)(
       yield* readme.run("restart n1")
       yield* readme.run("effect-raft state")
 
+      yield* readme.type("kill -0 $(cat .data/*.pid)")
       const leader = (yield* readme.type("npx effect-raft status --json | jq -r .leader")).trim()
       const duringFailover = yield* closingSoon(api)
       yield* readme.type(`kill -9 $(cat .data/${leader}.pid)`)

@@ -32,7 +32,7 @@ export const queries = {
 
 const check = ({ closesAt, highestBid, seller, startingPrice, status }: Listing, bid: Bid) =>
   Result.gen(function*() {
-    // Auctions close in batches, so an overdue listing can still have the status "open".
+    // An overdue listing keeps the status "open" while it waits for its batch, or while `onDue` throws.
     const isOpen = status === "open" && DateTime.isLessThan(bid.createdAt, closesAt)
     if (!isOpen) return yield* Result.fail(new Errors.AuctionClosed())
     if (bid.bidder === seller) return yield* Result.fail(new Errors.OwnListing())

@@ -97,6 +97,30 @@ describe("a slow state machine", () => {
       assert.isAtMost(Math.max(...sizes), 10)
     })))
 
+  it.effect("yields between slow timed changes during a replay, and names a very slow one", () =>
+    seeded(withWork(Effect.fnUntraced(function*(work) {
+      let [left, cost, inARow, most] = [0, 0, 0, 0]
+      const wake = () => {
+        most = Math.max(most, ++inARow)
+        work(--left === 0 ? 20 * cost : cost)
+      }
+      const nodes = yield* TestNodes.make({
+        ids: ["n1"],
+        machine: (_, machine) => (left = 20, { ...machine, due: () => left > 0 ? -left : Infinity, wake })
+      })
+      const finished = until(Effect.sync(() => left === 0 ? Option.some(true) : Option.none()))
+      yield* Effect.andThen(finished, nodes.stop("n1"))
+
+      cost = 40
+      most = inARow = 0
+      yield* Effect.forkChild(Effect.forever(Effect.sync(() => inARow = 0)))
+      yield* Effect.andThen(nodes.start("n1"), finished)
+
+      assert.isAtMost(most, 2)
+      const { reasons } = yield* nodes.get("n1").raft.explain()
+      assert.match(reasons.join(), /the wake function of the state machine in entry \d+ took 800 ms/)
+    }))))
+
   it.effect("yields every few milliseconds during a long replay, however fast each batch is", () =>
     seeded(withWork(Effect.fnUntraced(function*(work) {
       let sinceYield = 0

@@ -8,7 +8,7 @@ export interface HealthSummary {
 }
 
 /** Alarm kinds, most severe first. Newer versions may add others. */
-const kindsBySeverity = ["stuck", "state", "replay", "disk", "room", "command"]
+const kindsBySeverity = ["stuck", "state", "replay", "disk", "room", "deadline", "command"]
 
 const list = (names: ReadonlyArray<string>): string =>
   names.length < 2 ? names.join() : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`

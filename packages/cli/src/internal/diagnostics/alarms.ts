@@ -79,7 +79,7 @@ const clear = Command.make(
       Argument.withDescription("Node whose alarms to clear (default: all nodes)"),
       Argument.optional
     ),
-    kind: Flag.Literals("kind", ["disk", "command", "state", "room", "stuck", "replay"]).pipe(
+    kind: Flag.Literals("kind", ["disk", "command", "state", "room", "stuck", "replay", "deadline"]).pipe(
       Flag.withDescription("Clear only alarms of this kind"),
       Flag.optional
     )
@@ -128,8 +128,8 @@ export const command = base.pipe(
   Command.withSubcommands([clear]),
   Command.withShortDescription("List or clear alarms"),
   Command.withDescription(
-    "Lists alarms for data loss on a disk, commands that threw and state divergence. Alarms persist across "
-      + `restarts until \`effect-raft alarms clear\`. ${HelpText.queryExitCodes}`
+    "Lists alarms for data loss on a disk, commands that threw, stuck deadlines and state divergence. Most alarms "
+      + `persist across restarts until \`effect-raft alarms clear\`. ${HelpText.queryExitCodes}`
   ),
   Command.withExamples([{
     command: "effect-raft alarms",

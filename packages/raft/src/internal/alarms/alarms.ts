@@ -23,6 +23,7 @@ export interface Alarm {
    * - `room`: the disk is almost full.
    * - `stuck`: the state machine cannot finish an entry or a call. The alarm ends when that work finishes or is
    *   skipped.
+   * - `deadline`: a service's `due` or `onDue` keeps failing, or makes no progress. The alarm ends with its cause.
    */
   readonly kind: string
   /** The node, command or entry that the alarm concerns. */
@@ -35,8 +36,14 @@ export interface Alarm {
   readonly since: number
 }
 
-export const kinds = ["disk", "command", "state", "room", "stuck", "replay"] as const
+export const kinds = ["disk", "command", "state", "room", "stuck", "replay", "deadline"] as const
 export type Kind = typeof kinds[number]
+
+/**
+ * Whether alarms of this kind describe the present state. They carry the latest message, and are not stored, because a
+ * restarted node finds their cause again.
+ */
+const isLive = (kind: string): boolean => kind === "deadline"
 
 /** The maximum number of stored alarms per kind. Further ones are only logged. */
 const maxPerKind = 16
@@ -119,9 +126,13 @@ export class Alarms {
     // `state` alarms that name this node mark its state as disputed, so they have a separate limit.
     const isOwn = ({ members = [] }: Pick<Alarm, "members">) => members.includes(id)
     const similar = this.alarms.filter((alarm) => alarm.kind === kind && isOwn(alarm) === isOwn(fields))
-    if (this.has(kind, subject) || similar.length >= maxPerKind) return
-    const since = clock.currentTimeMillisUnsafe()
-    this.alarms = [...this.alarms, { kind, ...fields, message: message.slice(0, maxLength.message), since }]
+    const text = message.slice(0, maxLength.message)
+    const existing = this.alarms.find((alarm) => alarm.kind === kind && isAbout(alarm, subject))
+    if (existing !== undefined && isLive(kind)) {
+      this.alarms = this.alarms.with(this.alarms.indexOf(existing), { ...existing, message: text })
+    }
+    if (existing !== undefined || similar.length >= maxPerKind) return
+    this.alarms = [...this.alarms, { kind, ...fields, message: text, since: clock.currentTimeMillisUnsafe() }]
     this.write()
   }
 
@@ -153,6 +164,6 @@ export class Alarms {
   }
 
   private write(): void {
-    this.options.record.write({ alarms: this.alarms, cleared: this.cleared })
+    this.options.record.write({ alarms: this.alarms.filter(({ kind }) => !isLive(kind)), cleared: this.cleared })
   }
 }

@@ -20,7 +20,7 @@ const targetBatchMillis = maxWorkMillis / 2
 export class ApplyBatches {
   private readonly storage: Pick<Storage["Service"], "read">
   private readonly tail: LogCache
-  /** The current batch size in bytes. `pace` adapts it so that a batch takes about `targetBatchMillis`. */
+  /** The current batch size in bytes. `adapt` changes it so that a batch takes about `targetBatchMillis`. */
   private batchBytes = 1
   /** Milliseconds spent on batches since the applier last yielded. */
   private workMillis = 0
@@ -68,15 +68,16 @@ export class ApplyBatches {
     return size
   }
 
-  /**
-   * Adapts the next batch size to the duration of this batch. Yields once the batches since the last yield have
-   * together exceeded `targetBatchMillis`.
-   */
-  pace(size: number, elapsed: number): Effect.Effect<void> {
+  /** Adapts the next batch size to the duration of the commands of this batch. */
+  adapt(size: number, elapsed: number): void {
     if (elapsed <= targetBatchMillis) {
       const next = size * Math.min(2, targetBatchMillis / Math.max(elapsed, 1))
       this.batchBytes = Math.min(maxBatchBytes, Math.max(this.batchBytes, next))
     } else this.batchBytes = Math.floor(size * targetBatchMillis / elapsed)
+  }
+
+  /** Yields once the batches since the last yield have together exceeded `targetBatchMillis`. */
+  pace(elapsed: number): Effect.Effect<void> {
     this.workMillis += elapsed
     if (this.workMillis <= targetBatchMillis) return Effect.void
     this.workMillis = 0

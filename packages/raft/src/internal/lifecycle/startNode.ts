@@ -234,14 +234,20 @@ const watchStuck = (
     commandsIn: Deduplicate.peek
   })
 
-const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { guard, parts }: Loop.Options["applier"]) {
-  const { stuck } = yield* StateMachine
-  return [
-    yield* StateFiles.make(context),
-    guard.replay?.run ?? Effect.never,
-    watchStuck(context, yield* Storage, stuck, parts)
-  ]
-})
+const monitorsOf = Effect.fnUntraced(
+  function*(
+    context: NodeContext,
+    { applier: { guard, parts }, deadlines }: Effect.Success<ReturnType<typeof assemble>>
+  ) {
+    const { stuck } = yield* StateMachine
+    return [
+      yield* StateFiles.make(context),
+      guard.replay?.run ?? Effect.never,
+      watchStuck(context, yield* Storage, stuck, parts),
+      deadlines.run
+    ]
+  }
+)
 
 /** Proposes commands that are known to be valid. */
 const proposeKnown = (proposals: Proposals) =>
@@ -293,7 +299,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   })
   const unlessHung = HungWrite.make(writer, clock, [shutdownTimeout, maxDiskStall])
   const [writeLog, writeRecord] = [unlessHung.task(writer.run), unlessHung.task(kept.record.run)]
-  const tasks = [loop, writeLog, applier.run, writeRecord, watchDisk, ...yield* monitorsOf(context, applier)]
+  const tasks = [loop, writeLog, applier.run, writeRecord, watchDisk, ...yield* monitorsOf(context, parts)]
   const stopped = yield* Supervisor.supervise(options.id, tasks, onStop)
   // These finalizers run in reverse order, before the fibers above are interrupted.
   yield* shutDownOnClose({ ...parts, clock, current, shutdownTimeout, stopped }, unlessHung)

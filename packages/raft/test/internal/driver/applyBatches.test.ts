@@ -18,7 +18,7 @@ it.effect.each([1, 1000])(
         })
       }
       const batches = new ApplyBatches(yield* MemoryStorage.make(MemoryStorage.makeDisk()), tail)
-      yield* batches.pace(100_000, 0)
+      batches.adapt(100_000, 0)
       const buffers = new Set<ArrayBufferLike>()
       let offered = 0
       for (let applied = 0; applied < count; applied += 2) {
@@ -26,7 +26,7 @@ it.effect.each([1, 1000])(
         assert.strictEqual(entries.first, applied + 1)
         buffers.add(entries.bytes.buffer)
         offered += entries.ends.length
-        yield* batches.pace(batches.consume(entries, applied + 2), 0)
+        batches.adapt(batches.consume(entries, applied + 2), 0)
       }
       assert.isBelow([...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0), 3 * 100 * count)
       assert.isBelow(offered, 20 * count)

@@ -23,6 +23,7 @@ import type { PeerHandshake } from "../../driver/peers/peerHandshake.ts"
 import type { Reads } from "../../driver/requests/reads.ts"
 import type { EngineClock } from "../../primitives/engineClock.ts"
 import type { Status } from "../status/status.ts"
+import type { StuckDeadlines } from "../warnings/stuckDeadlines.ts"
 import type { UnreachableMembers } from "../warnings/unreachableMembers.ts"
 import type { Counters } from "./counters.ts"
 
@@ -33,6 +34,7 @@ export interface Options {
   readonly activity: Counters
   readonly alarms: Alarms.Alarms
   readonly watch: UnreachableMembers
+  readonly deadlines: StuckDeadlines
   readonly inbox: Inbox
   readonly commands: CommandSource
   readonly reads: Reads
@@ -189,6 +191,16 @@ const partSeries = (status: () => Status): ReadonlyArray<Series> =>
     ].map((series) => ({ ...series, attributes: { part: id } }))
   })
 
+const deadlineSeries = ({ services }: StuckDeadlines): ReadonlyArray<Series> =>
+  services.map((service) => ({
+    ...seconds(
+      "deadline_overdue",
+      "Seconds by which a service's earliest deadline is overdue, or for which its due function has failed",
+      () => service.overdueMillis
+    ),
+    attributes: { service: service.id }
+  }))
+
 const latencySeries = ({ commits, writes }: Counters): ReadonlyArray<Series> => [
   ...timer("commit", "Latency from append on the leader to commit, per batch of commands", commits),
   ...timer("write", "Storage write latency, per batch of writes", writes)
@@ -210,6 +222,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     ...activitySeries(options),
     ...hostSeries(options),
     ...partSeries(status),
+    ...deadlineSeries(options.deadlines),
     ...latencySeries(activity)
   ])
   const lags = new Map<NodeId, () => void>()

@@ -14,7 +14,7 @@ const make = (cost: number) => {
     /** The due time that the node gets after a command at this time. */
     at: (now: number) => {
       time = Math.max(time, now)
-      return change.after(now, false, computeDue)
+      return change.after(now, undefined, computeDue)
     },
     computations: () => computations
   }
@@ -46,8 +46,20 @@ describe("the next due time of a state", () => {
 
   it("is delayed by a second if the change is still due after it was applied, and unchanged otherwise", () => {
     const change = new NextDue({ now: () => 0 })
-    assert.strictEqual(change.after(500, true, () => 700), 700)
-    assert.strictEqual(change.after(500, true, () => 400), 1500)
-    assert.strictEqual(change.after(500, false, () => 400), 400)
+    const wake = { deadline: 400, millis: 0 }
+    assert.strictEqual(change.after(500, wake, () => 700), 700)
+    assert.strictEqual(change.after(500, wake, () => 400), 1500)
+    assert.strictEqual(change.after(500, undefined, () => 400), 400)
+  })
+
+  it.each([[0, 10], [40, 40], [9000, 1000]])("follows an advancing call of %d ms after %d ms", (millis, pause) => {
+    const change = new NextDue({ now: () => 7000 })
+    assert.strictEqual(change.after(500, { deadline: 300, millis }, () => 400), 400)
+    assert.strictEqual(change.pausedUntil, 7000 + pause)
+  })
+
+  it("is that of a healthy service beside a stuck one", () => {
+    const change = new NextDue({ now: () => 0 }, [{ nextUsefulCall: Infinity }, { nextUsefulCall: 600 }])
+    assert.strictEqual(change.after(500, { deadline: 400, millis: 0 }, () => 400), 600)
   })
 })

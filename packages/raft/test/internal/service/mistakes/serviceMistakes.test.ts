@@ -121,7 +121,7 @@ describe("due and onDue", () => {
         Effect.provide(log.layer)
       )
       assert.lengthOf(log.lines, warnings)
-      for (const line of log.lines) assert.include(line, "app/Lots has run 200 times for the same deadline")
+      for (const line of log.lines) assert.include(line, "the deadlines of app/Lots are stuck")
     }))
 
   it.effect.each<Options>([

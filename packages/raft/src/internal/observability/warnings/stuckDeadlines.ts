@@ -1,0 +1,108 @@
+/**
+ * Keeps a `deadline` alarm raised while a service's `due` or `onDue` keeps failing or makes no progress.
+ *
+ * Time counts only while calls fail, so an outage raises no alarm, and neither does the replay of an old failure. A node
+ * without a problem does not poll.
+ */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Polling from "../../../shared/Polling.ts"
+import type { Alarms } from "../../alarms/alarms.ts"
+import type { DeadlineProblem, ServiceDeadlines } from "../../machine/deadlines.ts"
+
+export interface Options {
+  readonly services: ReadonlyArray<ServiceDeadlines>
+  readonly alarms: Pick<Alarms, "has" | "raise" | "resolve">
+  /** The latest cluster time in the log. */
+  readonly now: () => number
+}
+
+/** In milliseconds. The leader retries a stuck deadline every second, so each interval includes a call. */
+const pollInterval = 2000
+
+/** The maximum length of a problem's description, in characters. It leaves space in the alarm for the advice. */
+const maxLength = 240
+
+const failure = {
+  patience: 10_000,
+  advice: "Correct the data with a command, or deploy a fix with a new dueVersion"
+}
+
+/** How many milliseconds each problem may last, and its remedy. */
+const rules: Record<DeadlineProblem["kind"], typeof failure> = {
+  DueFails: failure,
+  OnDueFails: failure,
+  NoProgress: {
+    patience: 30_000,
+    advice: "Make `due` skip what `onDue` has handled: in a Table, let the index return undefined for those rows"
+  }
+}
+
+class ServiceWatch {
+  readonly id: string
+  private readonly service: ServiceDeadlines
+  private readonly options: Options
+  private futileCalls = 0
+  private stuckMillis = 0
+
+  constructor(service: ServiceDeadlines, options: Options) {
+    this.id = service.id
+    this.service = service
+    this.options = options
+  }
+
+  /** A failing `due` names no deadline, so the duration of the failure stands in for it. */
+  get overdueMillis(): number {
+    return Math.max(this.service.overdueAt(this.options.now()), this.stuckMillis)
+  }
+
+  get isHealthy(): boolean {
+    return this.stuckMillis === 0
+  }
+
+  poll(): Effect.Effect<void> {
+    const { service } = this
+    const now = this.options.now()
+    const problem = service.problemAt(now)
+    const hasFailed = service.futileCalls > this.futileCalls || problem?.kind === "DueFails"
+    this.futileCalls = service.futileCalls
+    // A call that expires other rows does not end the problem of the row that stays due.
+    if (problem === undefined) return hasFailed && service.overdueAt(now) > 0 ? Effect.void : this.recover()
+    if (hasFailed) this.stuckMillis += pollInterval
+    return this.stuckMillis < rules[problem.kind].patience ? Effect.void : this.raise(problem)
+  }
+
+  private raise({ description, kind }: DeadlineProblem): Effect.Effect<void> {
+    const { id, options: { alarms } } = this
+    const message = `the deadlines of ${id} are stuck: ${description.slice(0, maxLength)}. ${rules[kind].advice}`
+    const wasRaised = alarms.has("deadline", id)
+    alarms.raise("deadline", id, message)
+    return alarms.has("deadline", id) && !wasRaised ? Effect.logError(message) : Effect.void
+  }
+
+  private recover(): Effect.Effect<void> {
+    const { id, options: { alarms } } = this
+    this.stuckMillis = 0
+    if (!alarms.has("deadline", id)) return Effect.void
+    alarms.resolve("deadline", id)
+    return Effect.logInfo(`the deadlines of ${id} are no longer stuck`)
+  }
+}
+
+export interface StuckDeadlines {
+  readonly services: ReadonlyArray<{ readonly id: string; readonly overdueMillis: number }>
+  readonly run: Effect.Effect<never>
+}
+
+export const make = (options: Options): StuckDeadlines => {
+  const hasProblem = Latch.makeUnsafe()
+  for (const service of options.services) service.onProblem = () => void hasProblem.openUnsafe()
+  const watches = options.services.map((service) => new ServiceWatch(service, options))
+  const round = Effect.gen(function*() {
+    if (watches.every(({ isHealthy }) => isHealthy)) yield* hasProblem.await
+    yield* Polling.sleep(pollInterval)
+    hasProblem.closeUnsafe()
+    for (const watch of watches) yield* watch.poll()
+  })
+  return { services: watches, run: Effect.forever(round) }
+}
