@@ -1,15 +1,53 @@
 /** Tests watches and change streams between a release and the current version, in both directions. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Logger, Stream } from "effect"
+import { Effect, Fiber, Logger, Schema, Stream } from "effect"
 import * as Current from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { importModule, partnersSince } from "../released/Release.ts"
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
+/** A service whose query counts the periods of 100 seconds in cluster time. */
+const timerOf = ({ Replicated }: typeof Current) => {
+  const Timer = Replicated.Service<"Timer">()("app/Timer", {
+    state: Schema.Int,
+    commands: { Add: Replicated.command({ payload: { amount: Schema.Int } }) },
+    queries: { Get: Replicated.query({ success: Schema.Int }) }
+  })
+  const layer = Timer.toLayer(0, {
+    Add: (start, { amount }) => [start + amount, undefined],
+    Get: (start, _payload, _position, now) => start + Math.floor(now / 100_000)
+  })
+  return { Timer, layer }
+}
+
 describe.each(partnersSince("0.5.0"))("beside %s", async (release) => {
   const Older = await importModule<typeof Current>(release, "effect-raft/dist/index.js")
+
+  it.effect.each([1000, 110_000])(
+    "a client refreshes a watch every %i ms on members of the release",
+    (refreshInterval) => {
+      const { Timer } = timerOf(Current)
+      return TestCluster.scenario(timerOf(Older).layer, (cluster) =>
+        Effect.gen(function*() {
+          const results: Array<number> = []
+          yield* Effect.sleep(3000)
+          yield* Current.Replicated.watch(Timer, "Get", {}, { refreshInterval }).pipe(
+            Stream.runForEach((result) => Effect.sync(() => results.push(result))),
+            Effect.forkChild
+          )
+          // The member has cached the first result, and sends it again when the client stops sending its index.
+          yield* Effect.sleep(190_000)
+          assert.deepStrictEqual(results, [0, 1])
+          yield* Effect.andThen(Timer.use((timer) => timer.Add({ amount: -1 })), Effect.sleep(900))
+          assert.deepStrictEqual(results, [0, 1, 0])
+        }).pipe(
+          Effect.provide(Current.Replicated.client([Timer], { members })),
+          Effect.provideService(Transport, { join: cluster.network.join })
+        ), { config: { electionTimeout: 1000, heartbeatInterval: 300 } }).pipe(Effect.provide(Logger.layer([])))
+    }
+  )
 
   it.effect.each([{ name: "the release", client: Older }, { name: "the current version", client: Current }])(
     "the watches, change streams and lock waiters of $name continue through an upgrade",

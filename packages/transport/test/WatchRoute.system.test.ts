@@ -16,6 +16,7 @@ class Flags extends Replicated.Service<Flags>()("app/Flags", {
   queries: {
     Get: Replicated.query({ payload: { name: Schema.String }, success: Schema.Option(Schema.String) }),
     Find: Replicated.query({ payload: { name: Schema.String }, success: Schema.String, error: Schema.String }),
+    Now: Replicated.query({ success: Schema.Finite }),
     Some: Replicated.query({
       payload: { count: Schema.Int, user: Schema.optionalKey(Schema.String) },
       success: Schema.String
@@ -26,6 +27,7 @@ class Flags extends Replicated.Service<Flags>()("app/Flags", {
     Set: (flags, { name, text }) => [HashMap.set(flags, name, text), undefined],
     Get: (flags, { name }) => HashMap.get(flags, name),
     Find: (flags, { name }) => Result.fromOption(HashMap.get(flags, name), () => "unset"),
+    Now: (_flags, _payload, _position, now) => now,
     Some: (_, { count, user }) => `${count} of ${user}`
   })
 }
@@ -39,6 +41,7 @@ const user = HttpServerRequest.use(({ headers }) => Effect.succeed({ user: heade
 const routes = Layer.mergeAll(
   WatchRoute.layer("/flags/:name", Flags, "Get"),
   WatchRoute.layer("/find/:name", Flags, "Find"),
+  WatchRoute.layer("/now", Flags, "Now", { refreshInterval: "100 millis" }),
   WatchRoute.layer("/few/:name", Flags, "Get", { maxStreams: 1 }),
   WatchRoute.layer("/some", Flags, "Some", { fields: user }),
   WatchRoute.layer("/named/:name", Flags, "Get", { hosts: ["app.example"] })
@@ -92,6 +95,18 @@ describe("a watched query as server-sent events", () => {
         assert.deepStrictEqual((yield* event).data, { _tag: "Some", value: text })
       }
     }).pipe(quiet))
+
+  it.live("sends results that only time has changed, with a refresh interval", () =>
+    Effect.gen(function*() {
+      const { event } = yield* open(`${(yield* serve).url}/now`)
+      const [first, second, third] = yield* Effect.all([event, event, event])
+      assert.isAbove(second.data, first.data)
+      assert.isAbove(third.data, second.data)
+    }).pipe(quiet))
+
+  it("rejects an invalid refresh interval before it serves a request", () => {
+    assert.throws(() => WatchRoute.layer("/now", Flags, "Now", { refreshInterval: 0 }), /refreshInterval.* is 0 ms/)
+  })
 
   it.live("sends a declared error as a failure event, and continues with a result that has the same JSON", () =>
     Effect.gen(function*() {

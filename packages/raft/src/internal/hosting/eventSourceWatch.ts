@@ -5,9 +5,11 @@
  * Requests take the same path as those of a remote client, so the same limits apply, and a long poll returns early if
  * the node is partitioned or its HTTP server closes.
  */
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { type Raft } from "../../Raft.ts"
+import * as RefreshInterval from "../../shared/RefreshInterval.ts"
 import { wait } from "../remote/client/http/longPoll.ts"
 import * as ClientMessages from "../remote/protocol/clientMessages.ts"
 import * as LosslessCodec from "../service/codec/losslessCodec.ts"
@@ -69,11 +71,17 @@ const withDefaults = Effect.fnUntraced(function*({ ast }: Codec, fields: Fields)
 })
 
 /** Creates the long poll for a query. Fails if `fields` does not match the query's payload schema. */
-export const make = (service: object, tag: string, fields: Fields): Effect.Effect<NextAnswer, Schema.SchemaError> =>
+export const make = (
+  service: object,
+  tag: string,
+  fields: Fields,
+  refreshInterval?: Duration.Input
+): Effect.Effect<NextAnswer, Schema.SchemaError> =>
   Effect.gen(function*() {
     const { id, queries } = Registry.find(service)
     const query = queries[tag]
     if (query === undefined) return yield* Effect.die(new Error(`${id} has no query ${tag}`))
+    const refresh = RefreshInterval.toMillis(refreshInterval)
     const decode = Schema.decodeUnknownEffect(LosslessCodec.toSchema(query.payload, Schema.toCodecStringTree))
     const decoded = yield* Effect.catch(
       decode(fields),
@@ -82,7 +90,7 @@ export const make = (service: object, tag: string, fields: Fields): Effect.Effec
     const payload = yield* Schema.encodeEffect(LosslessCodec.toSchema(query.payload))(decoded)
     return (last) =>
       Effect.map(
-        handleRequest(JSON.stringify({ see: [id, tag, payload], unlike: last, seen: 0, wait, speaks: 2 })),
+        handleRequest(JSON.stringify({ see: [id, tag, payload], unlike: last, seen: 0, wait, refresh, speaks: 2 })),
         parseUpdate
       )
   })

@@ -5,8 +5,10 @@ import * as Data from "effect/Data"
 export interface QueryRequest {
   readonly tag: string
   readonly payload: unknown
-  /** The cache key of a remote client's watch: the JSON of its call. See `queryKey.ts`. */
+  /** The cache key of a remote client's watch: the JSON of its call and of `refresh`. See `queryKey.ts`. */
   readonly key?: string
+  /** The interval at which this node reruns a watched query, in milliseconds, or `"client"` if a remote client does. */
+  readonly refresh?: number | "client" | undefined
 }
 
 /** A query result, and the state revision it was computed from. */
@@ -37,7 +39,7 @@ export type Rerun = (request: QueryRequest, last: QueryResult) => QueryResult
 /** A request to re-run several queries in a single read of the state machine. */
 export class RerunBatch {
   readonly run: (rerun: Rerun) => void
-  /** The queries that have no result yet. */
+  /** The queries that need the current date: those that have no result yet, and those that are refreshed. */
   readonly firstRequests: ReadonlyArray<QueryRequest>
   /** The query that ran most recently. */
   newest: QueryRequest | undefined

@@ -6,6 +6,7 @@ import { type Calendar, dateAt, sourceFor } from "../primitives/calendar.ts"
 import { isDated } from "./datedServices.ts"
 import { type HostedServices, ignored, prefixOf } from "./multiService.ts"
 import type { Slot } from "./slot.ts"
+import { takesTime } from "./timeReaders.ts"
 import * as Selector from "./watch/selector.ts"
 
 /** `at` is the log position for a command, and the last applied index for a query. */
@@ -21,6 +22,8 @@ export interface Route {
   readonly selector: Selector.Selector | undefined
   /** False for the library's own commands, such as lock renewals. The replay check ignores them. */
   readonly isChecked: boolean
+  /** Whether the handler receives the date. */
+  readonly takesDate: boolean
 }
 
 /** The payload and the handler get their types from the same schema. */
@@ -55,7 +58,14 @@ export const routesOf = (
     const name = prefixOf(service, services) + tag
     const inner = observe === undefined ? own : observed(own, name, observe)
     const handler = isDated(service) ? dated(inner, id, services.calendar) : inner
-    routes.set(name, { label: `${id}.${tag}`, slot, handler, selector: Selector.find(own), isChecked: isChecked(id) })
+    routes.set(name, {
+      label: `${id}.${tag}`,
+      slot,
+      handler,
+      selector: Selector.find(own),
+      isChecked: isChecked(id),
+      takesDate: isDated(service) && takesTime(own)
+    })
   }
   for (const slot of slots) {
     const { described: { commands, queries }, handlers } = slot.service

@@ -6,6 +6,7 @@
  */
 import * as Schema from "effect/Schema"
 import * as Json from "../../../shared/Json.ts"
+import * as RefreshInterval from "../../../shared/RefreshInterval.ts"
 import * as CompiledParsers from "../../service/codec/compiledParsers.ts"
 
 /** A non-negative integer. Faster than `Schema.Natural`, which makes about twenty calls for each value. */
@@ -81,6 +82,11 @@ const RunQueries = Schema.Struct({
   unlike: Schema.optionalKey(Schema.String),
   /** The applied index of that result. A result that is not newer is no update. Members before 0.6.0 ignore it. */
   asOf: Schema.optionalKey(Natural),
+  /**
+   * The interval at which the member reruns a watched query, in milliseconds, or `"client"` if the client sends queries
+   * for that. Members before 0.10.0 ignore it.
+   */
+  refresh: Schema.optionalKey(Schema.Union([Schema.Literal("client"), Schema.declare(RefreshInterval.isValid)])),
   speaks: Speaks,
   knows: Knows
 })

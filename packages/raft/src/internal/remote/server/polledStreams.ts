@@ -3,7 +3,7 @@ import type { Index } from "../../../engine/data/LogPosition.ts"
 import { messageOf } from "../../primitives/defects.ts"
 import type { QueryRequest } from "../../service/localQueries.ts"
 import * as ChangeStream from "../../service/watch/changeStream.ts"
-import type { PolledQuery, VersionedResult } from "../../service/watch/watchScheduler.ts"
+import { isRefreshed, type PolledQuery, type VersionedResult } from "../../service/watch/watchScheduler.ts"
 import type { AwaitChanges, Reply, RunQueries, Update } from "../protocol/clientMessages.ts"
 import { hashOfReply } from "../protocol/resultHash.ts"
 import { queryOf, type ServedService } from "./queryHandler.ts"
@@ -35,8 +35,9 @@ export class Watch implements PolledStream, PolledQuery {
   #firstRevision: number | undefined
 
   constructor(options: Options, client: RunQueries) {
-    const { encode, query } = queryOf(options.services, client.see)
-    this.request = { ...query, key: JSON.stringify(client.see) }
+    const { refresh, see } = client
+    const { encode, query } = queryOf(options.services, see)
+    this.request = { ...query, refresh, key: JSON.stringify([see, refresh]) }
     this.isFirst = client.unlike === ""
     this.#options = options
     this.#client = client
@@ -52,7 +53,7 @@ export class Watch implements PolledStream, PolledQuery {
     const { hash, reply } = encodeOnce(result, this.#encode)
     this.#firstRevision ??= revision
     this.shared = hash === this.#client.unlike ? result : undefined
-    if (this.shared !== undefined || this.#isSameState(result)) return
+    if (this.shared !== undefined || (!isRefreshed(this.request) && this.#isSameState(result))) return
     this.#options.sent.add(this.request, revision, hash)
     this.update = { outcomes: [reply], hash, ...(asOf !== undefined && { asOf }) }
   }

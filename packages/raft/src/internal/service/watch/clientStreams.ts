@@ -39,7 +39,7 @@ export const watch = (
     const { options, tag } = watched
     const payload = copyOf(watched.payload)
     const query = (client as Queries)[tag]
-    const results = streamsOf.find(client)?.watch({ options, payload, tag }) ??
+    const results = streamsOf.find(client)?.watch({ ...watched, payload }) ??
       Stream.concat(query === undefined ? Stream.empty : Stream.fromEffect(query(payload, options)), Stream.never)
     return observer?.observe(results, operation) ?? results
   }))

@@ -38,8 +38,8 @@ const partsOf = (value: object): ReadonlyArray<unknown> | undefined => {
 }
 
 /** Serializes a request breadth-first. Returns undefined if its payload is too large or cannot be inspected. */
-const serialize = ({ payload, tag }: QueryRequest): string | undefined => {
-  const values = [tag, payload]
+const serialize = ({ payload, refresh, tag }: QueryRequest): string | undefined => {
+  const values = [tag, payload, refresh]
   const words: Array<string> = []
   for (const value of values) {
     if (typeof value === "symbol" || typeof value === "function") return undefined

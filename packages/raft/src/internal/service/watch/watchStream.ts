@@ -17,6 +17,8 @@ export interface Watched {
   readonly tag: string
   readonly payload: unknown
   readonly options: WatchScheduler.Options | undefined
+  /** The refresh interval, in milliseconds. */
+  readonly refresh?: number | undefined
 }
 
 export interface Node extends WatchScheduler.Node {
@@ -32,14 +34,16 @@ const minPollInterval = 100
 /** The results of a query. The first has the consistency in `options`; later ones are read from this node's state. */
 export const results = (
   node: Node,
-  { options = {}, payload = {}, tag }: Watched
+  { options = {}, payload = {}, refresh, tag }: Watched
 ): Stream.Stream<unknown, RequestError> => {
-  const request = { tag, payload }
+  const request = { tag, payload, refresh }
   const maxAge = Millis.ofMaxAge(options.maxAge)
   const nextResult = (
     last: WatchScheduler.VersionedResult
   ): Effect.Effect<WatchScheduler.VersionedResult, RequestError> =>
-    maxAge === Number.POSITIVE_INFINITY ? node.watches.next(request, last) : poll(node, request, last, maxAge)
+    maxAge === Number.POSITIVE_INFINITY && refresh === undefined
+      ? node.watches.next(request, last)
+      : poll(node, request, last, maxAge)
   const start: WatchScheduler.VersionedResult | undefined = undefined
   return Stream.unfold<WatchScheduler.VersionedResult | undefined, unknown, RequestError, never>(
     start,
@@ -53,15 +57,17 @@ export const results = (
 
 /** Re-runs the query periodically and after each change, until its result differs. */
 const poll = (
-  node: WatchScheduler.Node,
+  node: Node,
   request: QueryRequest,
   last: WatchScheduler.VersionedResult,
   maxAge: number
 ): Effect.Effect<WatchScheduler.VersionedResult, RequestError> => {
-  const changed = Effect.timeoutOption(node.feed.changed(last.version), Math.max(maxAge, minPollInterval))
-  const rerun = Effect.andThen(changed, WatchScheduler.rerunWithRetry(node, request, last, maxAge))
+  const { feed, watches } = node
+  const [changed, rerun] = WatchScheduler.isRefreshed(request)
+    ? [watches.anyChanged([{ request, shared: last }], last.version), watches.latest(request, maxAge)]
+    : [feed.changed(last.version), WatchScheduler.rerunWithRetry(node, request, last, maxAge)]
   return Effect.flatMap(
-    rerun,
+    Effect.andThen(Effect.timeoutOption(changed, Math.max(maxAge, minPollInterval)), rerun),
     (now) =>
       isSameResult(now.value, last.value)
         ? poll(node, request, { ...now, value: last.value }, maxAge)

@@ -1,0 +1,17 @@
+/** The interval at which a watch reruns its query although the state has not changed. */
+import type * as Duration from "effect/Duration"
+import * as Millis from "./Millis.ts"
+
+const [min, max] = [100, 86_400_000]
+
+export const isValid = (millis: unknown): millis is number =>
+  typeof millis === "number" && millis >= min && millis <= max
+
+/** Converts the option to milliseconds. Throws if it is out of range. */
+export const toMillis = (interval: Duration.Input | undefined): number | undefined => {
+  if (interval === undefined) return undefined
+  const millis = Millis.of(interval)
+  if (isValid(millis)) return millis
+  const given = Number.isNaN(millis) ? String(interval) : `${millis} ms`
+  throw new RangeError(`the refreshInterval of a watch must be a duration from ${min} ms to 1 day, but is ${given}`)
+}
