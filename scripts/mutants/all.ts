@@ -1,5 +1,6 @@
 /** All named mutants, in the order of the report. */
 import { join } from "node:path"
+import { datedServices } from "./datedServices.ts"
 import { dates } from "./dates.ts"
 import { deadlines } from "./deadlines.ts"
 import { durability } from "./durability.ts"
@@ -38,6 +39,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...dates,
   ...deadlines,
   ...timeEdits,
+  ...datedServices,
   ...work,
   ...shutdown,
   ...parts,

@@ -65,5 +65,37 @@ export const timeEdits: ReadonlyArray<Row> = [
     replace: "time",
     removes: "converts stored cluster times to dates",
     test: "packages/raft/test/internal/service/upgrade/dateConversion.search.test.ts"
+  },
+  {
+    name: "absent-member-keeps-the-due-version",
+    file: "raft/timeCapabilities.ts",
+    find: "advertised?.byAllMet ?? common",
+    replace: "common",
+    removes: "rolls `onDue` back while a member is down",
+    test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"
+  },
+  {
+    name: "due-is-enabled-without-a-member",
+    file: "raft/timeCapabilities.ts",
+    find: "logged === undefined ? common : ",
+    replace: "",
+    removes: "enables the first version of `onDue` only once all members have it",
+    test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"
+  },
+  {
+    name: "dates-end-before-the-rollback-does",
+    file: "raft/timeCapabilities.ts",
+    find: " && advertised?.byNoPeer(dates) === true",
+    replace: "",
+    removes: "keeps the record of dates while a member may use them",
+    test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"
+  },
+  {
+    name: "new-due-version-keeps-the-old-deadline",
+    file: "raft/dueHandlers.ts",
+    find: "functions !== this.selected?.functions",
+    replace: "false",
+    removes: "recomputes a pending deadline when the version of `due` changes",
+    test: "packages/raft/test/internal/service/datedServices.test.ts"
   }
 ]

@@ -1,5 +1,6 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
+import * as Backup from "../../../../testing/src/internal/testCluster/backup.ts"
 import { Auctions, handlers, initial, type Node, scenario, type State } from "../../fixtures/DatedCluster.ts"
 
 /** Each edit has its own `due`, and records its number. */
@@ -77,6 +78,19 @@ describe.each(["cluster", "date"] as const)("with time: %s", (time) => {
       yield* Effect.all([close(all), n3.kill, n1.deploy(v2), close([n1, n2]), n2.deploy(v2)])
       assert.strictEqual(yield* close([n1, n2]), 2)
       assert.strictEqual(yield* Effect.andThen(n3.start(release), close(all)), version)
+    })
+  }
+
+  for (const [from, to] of [[2, 1], [1, 2]] as const) {
+    const title = `version ${to} restores a backup of version ${from}, although a member starts late`
+    scenario(title, { release: releaseOf(from), hasOwnDisks: true, seeds: 2 }, function*(...all) {
+      const [[n1, n2, n3], ids, release] = [all, all.map(({ id }) => id), releaseOf(to, false)]
+      yield* Effect.all([listOn(n1, 500), n1.snapshot, n3.stop, n2.stop, n1.stop, Effect.sleep(5000)])
+      const { identity } = n1.host.disk!
+      const backup = Backup.read(n1.host.disk!)!
+      for (const { host, id } of all) host.disk = Backup.restore(backup, identity!.cluster, 1, ids, id)
+      assert.strictEqual(yield* Effect.andThen(Effect.all([n1.start(release), n2.start(release)]), close([n1, n2])), to)
+      assert.strictEqual(yield* Effect.andThen(n3.start(release), close(all)), to)
     })
   }
 

@@ -1,6 +1,7 @@
 /**
  * Searches for wrong dates. Clients use every node, while a minority of the clocks is wrong and jumps, and nodes are
- * killed, paused and partitioned. The simulation's own clock is the true date.
+ * killed, paused and partitioned. The simulation's own clock is the true date. Some runs also deploy and roll back a
+ * `dueVersion` while a member is down.
  */
 import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
@@ -13,8 +14,13 @@ const [maxEarly, maxLate] = [100, 1100]
 
 const clockErrors = [300, 3000, 20_000, 3_600_000, 365 * 86_400_000] as const
 
-/** `digest` covers the date of every command and expiry. */
-const State = Schema.Struct({ deadlines: Schema.Array(Schema.Finite), expired: Schema.Int, digest: Schema.Int })
+/** `digest` covers the date of every command and expiry. `version` is that of the last call of `onDue`. */
+const State = Schema.Struct({
+  deadlines: Schema.Array(Schema.Finite),
+  expired: Schema.Int,
+  digest: Schema.Int,
+  version: Schema.Int
+})
 const View = Schema.Struct({ ...State.fields, now: Schema.Finite })
 
 class Offers extends Replicated.Service<Offers>()("test/Offers", {
@@ -48,34 +54,40 @@ class Checker {
     this.expect(deadlines.every((until) => until > now), `${handler} sees an overdue row`)
   }
 
-  readonly layer = Offers.toLayer(
-    { deadlines: [], expired: 0, digest: 0 },
-    {
-      Add: (state, { until }, { index }, now) => {
-        const [view, first] = [`${now} ${state.digest}`, this.views.get(index)]
-        if (first === undefined) this.views.set(index, view)
-        else this.replays++
-        this.expect((first ?? view) === view, `entry ${index} saw ${first}, and then ${view}`)
-        this.onCall("Add", { ...state, now })
-        const deadlines = until > now ? [...state.deadlines, until] : state.deadlines
-        return [{ ...state, deadlines, digest: mix(state.digest, now) }, { ...state, now }]
-      },
-      Get: (state, _, __, now) => {
-        this.onCall("Get", { ...state, now })
-        return { ...state, now }
-      }
-    },
-    {
-      time: "date",
-      due: ({ deadlines }) => Math.min(...deadlines),
-      onDue: ({ deadlines, digest, expired }, now) => {
+  /** The versions compute different digests, so members must run the same one at each entry. */
+  private expiryOf(version: number) {
+    return {
+      due: ({ deadlines }: typeof State.Type) => Math.min(...deadlines),
+      onDue: ({ deadlines, digest, expired }: typeof State.Type, now: number) => {
         const left = deadlines.filter((until) => until > now)
-        const state = { deadlines: left, expired: expired + deadlines.length - left.length, digest: mix(digest, now) }
+        const count = expired + deadlines.length - left.length
+        const state = { deadlines: left, expired: count, digest: mix(digest, now + version), version }
         this.onCall("onDue", { ...state, now })
         return state
       }
     }
-  )
+  }
+
+  readonly layerOf = (dueVersion: number) =>
+    Offers.toLayer(
+      { deadlines: [], expired: 0, digest: 0, version: 0 },
+      {
+        Add: (state, { until }, { index }, now) => {
+          const [view, first] = [`${now} ${state.digest}`, this.views.get(index)]
+          if (first === undefined) this.views.set(index, view)
+          else this.replays++
+          this.expect((first ?? view) === view, `entry ${index} saw ${first}, and then ${view}`)
+          this.onCall("Add", { ...state, now })
+          const deadlines = until > now ? [...state.deadlines, until] : state.deadlines
+          return [{ ...state, deadlines, digest: mix(state.digest, now) }, { ...state, now }]
+        },
+        Get: (state, _, __, now) => {
+          this.onCall("Get", { ...state, now })
+          return { ...state, now }
+        }
+      },
+      { time: "date", dueVersion, ...this.expiryOf(dueVersion), ...dueVersion > 1 && { previousDue: this.expiryOf(1) } }
+    )
 }
 
 /** Sends a command or a linearizable query. A response must be no more than `lateness` behind the request's date. */
@@ -107,14 +119,53 @@ const nodeFault = Effect.fnUntraced(function*(cluster: Cluster, ids: ReadonlyArr
   for (const id of victims) yield* Effect.all([cluster.resume(id), cluster.start(id), sleepUpTo(1500)])
 })
 
-const run = (seed: number) => {
+/** Waits until a node has let a new row expire, and returns the version of `onDue` that has run. */
+const runningVersion = (cluster: Cluster, id: string) =>
+  cluster.node(id).run(Effect.gen(function*() {
+    const until = (yield* get).now + 1000
+    yield* Offers.use((offers) => offers.Add({ until }))
+    return (yield* Effect.repeat(Effect.delay(get, 500), { until: ({ now }) => now > until })).version
+  })).pipe(Effect.retry({ times: 4 }), Effect.timeout("1 minute"))
+
+/**
+ * Deploys version 2 and rolls it back, one serving node at a time, with faults between the steps. One member is down
+ * from a random step on, and finally returns with either version.
+ */
+const deployAndRollBack = Effect.fnUntraced(function*(cluster: Cluster, versions: Map<string, number>) {
+  const ids = [...versions.keys()]
+  const [absent, lostAt] = [yield* Random.choice(ids), yield* Random.nextIntBetween(0, ids.length)]
+  let [up, step] = [ids, 0]
+  for (const version of [2, 1]) {
+    for (const id of yield* Random.shuffle(ids)) {
+      if (step++ === lostAt) {
+        yield* cluster.node(absent).kill
+        up = ids.filter((each) => each !== absent)
+      }
+      if (!up.includes(id)) continue
+      yield* nodeFault(cluster, up)
+      versions.set(id, version)
+      yield* Effect.andThen(cluster.node(id).stop, cluster.start(id))
+      const running = yield* runningVersion(cluster, id)
+      if (version === 1) assert.strictEqual(running, 1, `after the rollback of ${id}`)
+    }
+    // A leader that has met the absent member keeps that member's version, until it restarts.
+    for (const id of up) yield* Effect.andThen(cluster.node(id).kill, cluster.start(id))
+    for (const id of up) assert.strictEqual(yield* runningVersion(cluster, id), version, `on ${id}`)
+  }
+  versions.set(absent, yield* Random.nextIntBetween(1, 2))
+  yield* cluster.start(absent)
+  assert.strictEqual(yield* runningVersion(cluster, absent), 1)
+})
+
+const run = (seed: number, hasDeploys: boolean) => {
   const ids = Array.from({ length: seed % 3 === 0 ? 5 : 3 }, (_, index) => `n${index + 1}`)
   // While a member is down, a slow clock can keep the date from making up for an outage. A fast clock cannot.
   const mayLag = seed % 2 === 0
   const checker = new Checker()
+  const versions = new Map(ids.map((id) => [id, 1]))
   const config = { electionTimeout: 500, heartbeatInterval: 150, snapshotEntries: 60, entriesKept: 10 }
   return TestCluster.scenario(
-    checker.layer,
+    (node: Raft.Options) => checker.layerOf(versions.get(node.id)!)(node),
     Effect.fnUntraced(function*(cluster) {
       const clock = yield* Clock.Clock
       checker.today = () => clock.currentTimeMillisUnsafe()
@@ -125,7 +176,8 @@ const run = (seed: number) => {
       )
       const clocks = Array.from({ length: (ids.length - 1) / 2 }, () => clockFault(cluster, ids, mayLag))
       const fibers = yield* Effect.forEach([...clients, ...clocks], (each) => Effect.forkChild(Effect.forever(each)))
-      for (let count = 0; count < 8; count++) yield* Effect.andThen(sleepUpTo(3000), nodeFault(cluster, ids))
+      if (hasDeploys) yield* deployAndRollBack(cluster, versions)
+      else for (let count = 0; count < 8; count++) yield* Effect.andThen(sleepUpTo(3000), nodeFault(cluster, ids))
       yield* Fiber.interruptAll(fibers)
       yield* Effect.sleep("25 seconds")
 
@@ -134,7 +186,8 @@ const run = (seed: number) => {
       for (const id of ids) {
         const { now, ...state } = yield* cluster.node(id).run(get)
         assert.closeTo(now, checker.today(), maxEarly)
-        assert.deepStrictEqual(state, { deadlines: [], digest, expired })
+        assert.deepStrictEqual(state, { deadlines: [], digest, expired, version: 1 })
+        assert.deepStrictEqual((yield* cluster.node(id).run(Raft.Raft.use((raft) => raft.status))).alarms ?? [], [])
       }
       assert.isAbove(Math.min(expired, checker.responses, checker.replays), 10)
     }),
@@ -145,5 +198,10 @@ const run = (seed: number) => {
 // Seed 4 has slow clocks. In seed 9, one clock is corrected and another goes wrong during a disputed vote.
 it.effect.each(Seeds.keeping([4, 9], Seeds.several(20, 100, 0)))(
   "a minority of wrong clocks moves no date, under faults: seed %d",
-  run
+  (seed) => run(seed, false)
+)
+
+it.effect.each(Seeds.several(10, 100, 2))(
+  "members agree and serve after a dueVersion is deployed and rolled back with a member down: seed %d",
+  (seed) => run(seed, true)
 )

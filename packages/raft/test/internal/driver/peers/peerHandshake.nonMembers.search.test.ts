@@ -36,7 +36,10 @@ describe("a node with many peers", () => {
       "lock"
     ])
     assert.deepStrictEqual(handshake.common, [])
+    assert.deepStrictEqual(handshake.advertised.byAllMet, ["lock"])
+    assert.isFalse(handshake.advertised.byNoPeer("other"))
     handshake.judge(peer("n2"), true)
+    assert.deepStrictEqual(["lock", "other"].map(handshake.advertised.byNoPeer), [false, true])
     assert.deepStrictEqual(handshake.common, ["lock"])
     handshake.judge({ ...peer("n2"), attributes: { "effect-raft": "1 500" } }, true)
     assert.deepStrictEqual(handshake.common, [])
