@@ -378,7 +378,11 @@ export const trySet: {
   ): Result.Result<Table<K, V, I, U>, Conflict<K, U>>
 } = dual(3, (self: Queries.AnyTable, key: Key, row: unknown) => {
   const conflict = Queries.findConflict(self, key, row)
-  return conflict === undefined ? Result.succeed(self.with(key, row)) : Result.fail(conflict)
+  if (conflict === undefined) return Result.succeed(self.with(key, row))
+  // The stored row stays. Storing it again reindexes it if the caller has mutated it.
+  const stored = get(self, key)
+  if (Option.isSome(stored)) self.with(key, stored.value)
+  return Result.fail(conflict)
 })
 
 /**

@@ -29,7 +29,7 @@ const sizeOf = (value: object): number => {
 
 /** The first position in each index of a table, or the first key of a sorted map. */
 const headsOf = (value: object): ReadonlyArray<Key | undefined> => {
-  if (value instanceof Table) return value.indexed().map(({ tree }) => firstPosition(tree))
+  if (value instanceof Table) return Table.lastIndexed(value).map(({ tree }) => firstPosition(tree))
   return value instanceof SortedMap ? [value.root.keys[0]] : []
 }
 

@@ -1,5 +1,5 @@
 /** Builds a whole tree at a time, which is several times faster than inserting or removing its entries one by one. */
-import { Branch, Leaf, leaves, maxWidth, type Node } from "./btree.ts"
+import { Branch, isBranch, Leaf, leaves, maxWidth, type Node } from "./btree.ts"
 import { compare, type Key } from "./keyOrder.ts"
 import { orderOf, type Steps, stepSize } from "./keySort.ts"
 
@@ -72,6 +72,25 @@ export function* loadDistinct<K extends Key, V>(keys: ReadonlyArray<K>, values: 
     if (++count % stepSize === 0) yield "pause"
   }
   return builder.end()
+}
+
+/** Builds a tree with other values, which shares the arrays of keys. `first` is the rank of the node's first key. */
+export function* withValues<K, V>(
+  node: Node<K, unknown>,
+  valueOf: (key: K, rank: number) => V,
+  first = 0
+): Steps<Node<K, V>> {
+  if (!isBranch(node)) {
+    if (first % stepSize + node.size >= stepSize) yield "pause"
+    return new Leaf(node.keys, node.keys.map((key, at) => valueOf(key, first + at)))
+  }
+  const children: Array<Node<K, V>> = []
+  let rank = first
+  for (const child of node.children) {
+    children.push(yield* withValues(child, valueOf, rank))
+    rank += child.size
+  }
+  return new Branch(node.keys, children, node.size)
 }
 
 /** Keeps the entries that pass a test, in one scan of the tree. */

@@ -9,14 +9,16 @@ import * as PackageCopies from "../../shared/PackageCopies.ts"
 import { withoutPauses } from "../primitives/withoutPauses.ts"
 import * as Btree from "./btree.ts"
 import * as BulkLoad from "./bulkLoad.ts"
-import { type Key, membershipOf } from "./keyOrder.ts"
+import * as IndexSet from "./indexSet.ts"
+import { isSame, type Key, membershipOf } from "./keyOrder.ts"
 import { type Constraint, type KeySchema, schemaOf, SortedMap, withCopies } from "./sortedMap.ts"
-import { build, type Index, move, type Position, positionsOf, type Tree } from "./tableIndex.ts"
+import { build, type Index, positionsOf, type Tree } from "./tableIndex.ts"
+import { sharesRows } from "./validation.ts"
 
 /** Removing one row costs about as much as copying this many. */
 const removalCost = 24
 
-type Indexed<K> = ReadonlyArray<{ readonly index: Index; readonly tree: Tree<K> }>
+type Indexed<K> = IndexSet.IndexSet<K>
 
 /** An immutable `SortedMap` with indexes. `I` has the key type of each index, and `U` names the unique ones. */
 export class Table<K extends Key, out V, out I, out U = never> extends SortedMap<K, V> {
@@ -54,15 +56,31 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   }
 
   /** @internal */
-  *buildIndexes(): BulkLoad.Steps<Indexed<K>> {
-    const built = []
-    for (const index of this.indexes) built.push({ index, tree: yield* build(index, this) })
-    return this.#indexed = built
+  *buildIndexes(): BulkLoad.Steps<IndexSet.Trees<K>> {
+    this.#indexed = yield* IndexSet.build(this.indexes, this)
+    return this.#indexed.trees
   }
 
   /** @internal */
-  indexed(): Indexed<K> {
-    return this.#indexed ?? withoutPauses(this.buildIndexes())
+  indexed(): IndexSet.Trees<K> {
+    return this.#usable()?.trees ?? withoutPauses(this.buildIndexes())
+  }
+
+  /**
+   * Returns the indexes of an earlier version, without rebuilding them for the rows that were mutated since.
+   *
+   * @internal
+   */
+  static lastIndexed<K extends Key, V, I, U>(table: Table<K, V, I, U>): IndexSet.Trees<K> {
+    return (#indexed in table ? table.#indexed?.trees : undefined) ?? table.indexed()
+  }
+
+  #usable(): Indexed<K> | undefined {
+    return this.#indexed?.lineage.isStale === false ? this.#indexed : undefined
+  }
+
+  #placementOf(key: K, row: V): IndexSet.Placement {
+    return this.indexes.map((index) => positionsOf(index, key, row))
   }
 
   /**
@@ -71,14 +89,14 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
    * @internal
    */
   static *treeOf<K extends Key, V, I, U>(table: Table<K, V, I, U>, index: Index): BulkLoad.Steps<Tree<K>> {
-    const indexed = #indexed in table ? table.#indexed : undefined
+    const indexed = #indexed in table ? table.#usable()?.trees : undefined
     return indexed?.find((each) => each.index === index)?.tree ?? (yield* build(index, table))
   }
 
   /** @internal */
   with(key: K, row: V): Table<K, V, I, U> {
     // The index functions run even before the first use, so that they throw at the same call on every member.
-    return this.#update(Btree.set(this.root, key, row), key, this.indexes.map((index) => positionsOf(index, key, row)))
+    return this.#update(Btree.set(this.root, key, row), key, this.#placementOf(key, row))
   }
 
   /** A schema never fails because of an index function. If one throws, it throws again on the table's next use. */
@@ -92,17 +110,22 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
 
   /** @internal */
   without(key: K): Table<K, V, I, U> {
-    return this.#update(Btree.remove(this.root, key), key, [])
+    return this.#update(Btree.remove(this.root, key), key, undefined)
   }
 
-  #update(root: Btree.Node<K, V>, key: K, positions: ReadonlyArray<ReadonlyArray<Position>>): Table<K, V, I, U> {
-    if (root === this.root) return this
-    const old = root.size > this.size || this.#indexed === undefined ? undefined : Btree.find(this.root, key)
-    const indexed = this.#indexed?.map(({ index, tree }, at) => ({
-      index,
-      tree: move(index, tree, key, old ? positionsOf(index, old[0], old[1]) : [], positions[at] ?? [])
-    }))
-    return new Table(root, this.indexes, indexed, this)
+  #update(root: Btree.Node<K, V>, key: K, to: IndexSet.Placement | undefined): Table<K, V, I, U> {
+    let indexed = this.#usable()
+    const old = root.size > this.size || indexed === undefined ? undefined : Btree.find(this.root, key)
+    const from = old && this.#placementOf(old[0], old[1])
+    const previous = this.#indexed
+    if (indexed && old && from && IndexSet.detectMutation(indexed, key, from)) {
+      const isPure = isSame(from, this.#placementOf(old[0], old[1]))
+      // Log entries from before rows were shared must replay as they ran.
+      if (isPure && sharesRows()) indexed = this.#indexed = IndexSet.repair(indexed, old[0], from)
+    }
+    if (root !== this.root) return new Table(root, this.indexes, indexed && IndexSet.move(indexed, key, from, to), this)
+    // Watches and `due` notice a mutated row only in a new table.
+    return indexed === previous || to === undefined ? this : new Table(root, this.indexes, indexed, this)
   }
 
   /**
@@ -116,22 +139,9 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
     }
     if (keys.length === this.size) return new Table(new Btree.Leaf<K, V>([], []), this.indexes)
     const isRemoved = membershipOf(keys)
-    // The lookups take most of the time. The index that has supplied the keys starts with them, and needs none.
-    const restOf = ({ isMultiKey }: Index, tree: Tree<K>) => {
-      if (isMultiKey) return BulkLoad.filter(tree, (_, key) => !isRemoved(key))
-      let removed = 0
-      return BulkLoad.filter(tree, (_, key) => {
-        const isKept = removed === keys.length || (key !== keys[removed] && !isRemoved(key))
-        if (!isKept) removed++
-        return isKept
-      })
-    }
-    return new Table(
-      BulkLoad.filter(this.root, (key) => !isRemoved(key)),
-      this.indexes,
-      this.#indexed?.map(({ index, tree }) => ({ index, tree: restOf(index, tree) })),
-      this
-    )
+    const root = BulkLoad.filter(this.root, (key) => !isRemoved(key))
+    const indexed = this.#usable()
+    return new Table(root, this.indexes, indexed && IndexSet.withoutAll(indexed, keys, isRemoved, root), this)
   }
 }
 

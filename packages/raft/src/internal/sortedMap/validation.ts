@@ -49,6 +49,8 @@ export const sharingRows = <A>(isEnabled: boolean | undefined, work: () => A): A
   }
 }
 
+export const sharesRows = (): boolean => parsing.sharesRows
+
 /** Returns the entries that still need parsing; undefined if the map is to be parsed whole. */
 export const unparsed = (root: Root, valid: ValidVersion | undefined, parser: Parser): Entries | undefined =>
   !parsing.sharesRows || valid === undefined || !holdsFor(valid, parser)

@@ -113,7 +113,7 @@ describe("the error message", () => {
       for (let iteration = 0; iteration < 9; iteration++) yield* apply("Push", "c")
       assert.match(log.lines[0] ?? "", /app\/Words\.Sorted mutated its state argument/)
       assert.match(log.lines[1] ?? "", /app\/Words\.Push mutated its state argument/)
-      assert.strictEqual(log.lines.length, 4, "only three calls of each handler are checked")
+      assert.strictEqual(log.lines.length, 2, "each handler gets one warning")
     }).pipe(Effect.provide(log.layer))
   })
 

@@ -3,7 +3,8 @@
  *
  * A mutation leaks into a snapshot that is still being written for an earlier entry, and it persists if the command
  * then throws. The node would diverge after a restart. Comparing every state is too slow, so only the first calls of
- * each command and query are checked, while the state is still small.
+ * each command and query are checked, while the state is still small. A table also detects a mutated row when it
+ * stores or removes that row; see `sortedMap/indexSet.ts`.
  */
 import * as StreamingEncoder from "../snapshot/streamingEncoder.ts"
 
@@ -12,6 +13,11 @@ const checkedCalls = 3
 
 /** The approximate maximum size of a checked state, in JSON characters. */
 const maxLength = 8 * 1024
+
+/** Completes a sentence whose subject is a handler. */
+export const mutationWarning =
+  "mutated its state argument, for example by editing a table's row in place. Return a new state with " +
+  "new rows instead, and keep caches in #private fields. Otherwise nodes can diverge"
 
 export class MutationCheck {
   private readonly encode: (state: unknown) => Iterable<Uint8Array>
