@@ -24,7 +24,7 @@ type Services = Reminders | Locks.Locks
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
 interface Setup {
-  readonly cluster: TestCluster.ScenarioCluster<Services>
+  readonly cluster: TestCluster.ScenarioCluster<Services, TestCluster.ScenarioHost<Services>>
   readonly runs: { now: number; count: number }
   readonly warnings: ReadonlyArray<string>
 }
