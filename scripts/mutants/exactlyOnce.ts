@@ -10,6 +10,20 @@ export const exactlyOnce: ReadonlyArray<Row> = [
     removes: "applies each sequence number of a session once, and in order"
   },
   {
+    name: "failed-call-repeats-its-id-after-a-success",
+    file: "raft/failedRuns.ts",
+    find: "    this.drop(run)\n    return this.attempt",
+    replace: "    return this.attempt",
+    removes: "generates a new ID after a retry has succeeded"
+  },
+  {
+    name: "another-caller-gets-a-generated-id",
+    file: "raft/failedRuns.ts",
+    find: "run.caller === fiber",
+    replace: "true",
+    removes: "resends a generated ID only for its own caller"
+  },
+  {
     name: "cancelled-commands-are-applied",
     file: "raft/sessionTable.ts",
     find: "    session.next = number + 1\n",

@@ -11,6 +11,7 @@ import { lineOf } from "../../primitives/defects.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isTooDeep } from "../codec/depthLimit.ts"
 import { classFieldsOf, some } from "../codec/schema/schemaAst.ts"
+import { FailedRuns } from "./failedRuns.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -48,20 +49,18 @@ type Send<Options> = (payload?: unknown, options?: Options) => Effect.Effect<unk
 
 /**
  * Wraps a client's function for a command. A run that fails or is interrupted may still be applied, so it leaves its
- * payload to the next run of the same effect. `Effect.retry` thus resends an ID, and `Effect.repeat` gets a new one.
+ * payload to its caller's next run of the same effect. A retry thus resends an ID, and another caller gets a new one.
  */
 export const forCommand = <Options>(name: string, schema: Codec, send: Send<Options>): Send<Options> => {
   const complete = completerOf(name, schema)
   if (complete === undefined) return send
   return (payload = {}) => {
-    /** Holds at most one payload for each concurrent run. */
-    const failed: Array<unknown> = []
-    const attempt = (completed: unknown) =>
-      Effect.onError(send(completed), () => Effect.sync(() => failed.push(completed)))
-    return Effect.suspend(() => {
-      if (failed.length > 0) return attempt(failed.pop())
+    const failed = new FailedRuns(send)
+    return Effect.withFiber((fiber) => {
+      const resent = failed.retry(fiber)
+      if (resent !== undefined) return resent
       const completed = complete(payload)
-      return completed === undefined ? send(payload) : Effect.flatMap(completed, attempt)
+      return completed === undefined ? send(payload) : Effect.flatMap(completed, (full) => failed.attempt(fiber, full))
     })
   }
 }

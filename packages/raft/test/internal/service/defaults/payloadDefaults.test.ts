@@ -1,6 +1,6 @@
 import { RaftNode } from "@effect-raft/node"
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
-import { Clock, Effect, Layer, Option, Random, Result, Schema, Stream } from "effect"
+import { Clock, Effect, Fiber, Layer, Option, Random, Result, Schema, Stream } from "effect"
 import type { Raft } from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
@@ -81,6 +81,27 @@ describe.each([["local", node], ["remote", Layer.provide(overHttp, node)]] as co
       assert.strictEqual(new Set(rejected).size, 1)
       const added = yield* Effect.replicateEffect(lots.Add({ title: "a" }), 4, { concurrency: 2 })
       assert.strictEqual(new Set(added).size, 4)
+    }).pipe(Effect.provide(layer)))
+
+  it.effect("keeps an ID through a timeout, and gives each request of a shared effect its own", () =>
+    Effect.gen(function*() {
+      const seen: Array<unknown> = []
+      const route = (yield* Lots).Reject({}).pipe(
+        Effect.timeout("1 minute"),
+        Effect.tapError((rejected) => Effect.sync(() => seen.push(rejected))),
+        Effect.retry({ times: 1 })
+      )
+      yield* Effect.replicateEffect(Effect.flatMap(Effect.forkChild(route), Fiber.await), 3)
+      assert.deepStrictEqual(seen.map((each) => seen.indexOf(each)), [0, 0, 2, 2, 4, 4])
+    }).pipe(Effect.provide(layer)))
+
+  it.effect("resends the ID of an interrupted command in a loop without a schedule", () =>
+    Effect.gen(function*() {
+      const call = (yield* Lots).Add({ title: "a" })
+      const first = yield* Random.withSeed(Random.nextInt, 1)
+      assert.isUndefined(yield* Effect.raceFirst(Random.withSeed(call, 1), Effect.void))
+      assert.notStrictEqual(yield* Fiber.join(yield* Effect.forkChild(call)), first)
+      assert.strictEqual(yield* Effect.timeout(call, "1 minute"), first)
     }).pipe(Effect.provide(layer)))
 })
 
