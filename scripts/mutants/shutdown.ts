@@ -14,7 +14,14 @@ export const shutdown: ReadonlyArray<Row> = [
     file: "node/signalShutdown.ts",
     find: "this.rejections.hold(error)",
     replace: "Promise.reject(error)",
-    removes: "causes no rejection when it ends the process"
+    removes: "causes no rejection before the node has stopped"
+  },
+  {
+    name: "shutdown-skips-finally-blocks",
+    file: "node/signalShutdown.ts",
+    find: "this.rejections.settle",
+    replace: "Effect.void",
+    removes: "rejects the pending calls before it ends the process"
   },
   {
     name: "closing-server-cuts-a-response",

@@ -10,6 +10,7 @@
  *
  * Without `disposeBeforeExit`, another handler is in charge, and the sequence does not start.
  */
+import * as ClosedPipes from "effect-raft/shared/ClosedPipes"
 import * as HttpServers from "effect-raft/shared/HttpServers"
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as PackageCopies from "effect-raft/shared/PackageCopies"
@@ -67,6 +68,7 @@ class SignalShutdown {
       // As the first listener, it still counts those that were added with `once`.
       for (const signal of signals) process.prependListener(signal, this.listeners[signal])
       this.requests.watch()
+      ClosedPipes.tolerate()
     }
     this.runtimes.set(dispose, delaysExit || this.runtimes.get(dispose) === true)
   }
@@ -128,7 +130,7 @@ class SignalShutdown {
   }
 
   private run(stages: Effect.Effect<void>, exit: () => void): void {
-    Effect.runFork(this.explainIfSlow(stages)).addObserver(() => this.end(exit))
+    Effect.runFork(Effect.andThen(this.explainIfSlow(stages), this.rejections.settle)).addObserver(() => this.end(exit))
   }
 
   /** The host drains its own requests. Next.js has no hook between that and its exit. */

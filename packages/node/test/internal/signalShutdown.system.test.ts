@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
-import { spawnSync } from "node:child_process"
+import { spawn, spawnSync } from "node:child_process"
+import { once } from "node:events"
 import { join } from "node:path"
 
 const program = join(import.meta.dirname, "../fixtures/signalledServer.ts")
@@ -18,4 +19,19 @@ it.each([
 ])("SIGTERM %s", (_, args, output, end) => {
   const child = spawnSync(process.execPath, [program, ...args], { timeout: 30_000, killSignal: "SIGKILL" })
   assert.deepStrictEqual([`${child.stdout}`, child.status ?? child.signal], [output, end], `${child.stderr}`)
+})
+
+it.each([
+  ["a runtime stops, and then runs a `finally` that has no `catch`", "shared", "released flushed", [null, "SIGTERM"]],
+  ["a node stops in the application's own handler", "plain", "released ", [0, null]]
+])("with closed output pipes, %s", async (_, kind, expected, end) => {
+  const child = spawn(process.execPath, [join(import.meta.dirname, "../fixtures/signalledLoop.ts"), kind], {
+    stdio: ["pipe", "pipe", "pipe", "pipe"],
+    timeout: 60_000,
+    killSignal: "SIGKILL"
+  })
+  let report = ""
+  child.stdio[3]?.on("data", (text) => report += text)
+  for (const pipe of [child.stdout, child.stderr, child.stdin]) pipe.destroy()
+  assert.deepStrictEqual([await once(child, "close"), report], [end, expected])
 })

@@ -149,13 +149,13 @@ describe("open requests", () => {
 })
 
 describe("a pending call", () => {
-  it("stays pending when the signal ends the process, however long the node saves its state", async () => {
+  it("is rejected after the release, however long the node saves its state", async () => {
     const { events, logs, runtime, send } = await start(ShutdownTimeouts.during("StoppingNode", 1, Effect.sleep(9000)))
     runtime.runPromise(Effect.never).catch(() => events.push("rejected"))
     await send("SIGTERM")
     runtime.runPromise(Effect.fail("stopped")).catch(() => events.push("rejected"))
-    await pass(9000)
-    assert.deepStrictEqual(events, clean)
+    await pass(10_000)
+    assert.deepStrictEqual(events, ["released", "rejected", "rejected", ...terminated])
     assert.include(logs.join(), "save its state")
   })
 
@@ -173,6 +173,28 @@ describe("a pending call", () => {
     await send("SIGTERM", 4900)
     assert.deepStrictEqual(events, [])
     await pass(200)
+    assert.deepStrictEqual(events, ["released"])
+  })
+
+  it.each([false, true])("finishes its `finally`, although another one exits (in a host: %s)", async (isInHost) => {
+    const { events, runtime, send, signals } = await start()
+    RaftNode.disposeBeforeExit(runtime)
+    if (isInHost) signals.on("SIGTERM", () => process.exit(0))
+    runtime.runPromise(Effect.never).catch(() => process.exit(1))
+    runtime.runPromise(Effect.never).finally(async () => {
+      await runtime.runPromise(Effect.void).catch(String)
+      await Effect.runPromise(Effect.sleep(300))
+      events.push("flushed")
+    }).catch(() => process.exit(1))
+    await send("SIGTERM", 1100)
+    assert.deepStrictEqual(events, ["released", "flushed", ...isInHost ? ["exit 0"] : terminated])
+  })
+
+  it("in a loop that ignores every error delays the end by one second", async () => {
+    const { events, runtime, send } = await start()
+    const loop = (): unknown => events.includes("SIGTERM") || runtime.runPromise(Effect.never).catch(loop)
+    loop()
+    await send("SIGTERM", 1100)
     assert.deepStrictEqual(events, clean)
   })
 

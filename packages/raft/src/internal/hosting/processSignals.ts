@@ -5,12 +5,14 @@
  *   election. It is treated as SIGTERM if the application listens for SIGTERM.
  * - The application's HTTP server closes before the Raft node, and would wait for busy keep-alive connections.
  *   `HttpServers` closes them.
+ * - A log line to a closed pipe would crash the shutdown. `ClosedPipes` discards it.
  *
- * Both hooks need Node or a runtime with the same APIs, and do nothing elsewhere.
+ * The hooks need Node or a runtime with the same APIs, and do nothing elsewhere.
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Fatal } from "../../RaftError.ts"
+import * as ClosedPipes from "../../shared/ClosedPipes.ts"
 import * as HttpServers from "../../shared/HttpServers.ts"
 import * as PackageCopies from "../../shared/PackageCopies.ts"
 import * as ExitCodes from "../lifecycle/exitCodes.ts"
@@ -68,6 +70,7 @@ const makeHooks = (host: Process) => {
 /** Installs the hooks until the scope closes. */
 export const install: Effect.Effect<void, never, Scope.Scope> = Effect.suspend(() => {
   if (typeof process === "undefined") return Effect.void
+  ClosedPipes.tolerate()
   const { acquire, release } = PackageCopies.stateOf(process, "shutdownHooks", () => makeHooks(process))
   return Effect.acquireRelease(Effect.sync(acquire), () => Effect.sync(release))
 })
