@@ -2,7 +2,7 @@
 import { RaftNode } from "@effect-raft/node"
 import { afterAll, assert, it } from "@effect/vitest"
 import { ConfigProvider, Console, Context, Effect, Layer, Runtime, Schedule, Schema } from "effect"
-import { Raft, RaftConfig, Replicated } from "effect-raft"
+import { MemoryStorage, Raft, RaftConfig, Replicated } from "effect-raft"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -13,12 +13,12 @@ import { freePorts } from "../../../test/fixtures/freePorts.ts"
 const root = mkdtempSync(join(tmpdir(), "node-log-"))
 afterAll(() => rmSync(root, { recursive: true }))
 
-const makeHost = () => {
+const makeHost = (layers: RaftNode.Layers = {}) => {
   const directory = mkdtempSync(join(root, "data-"))
   const [stdout, stderr] = [new Array<string>(), new Array<string>()]
   const into = (records: Array<string>) => (...args: ReadonlyArray<unknown>) => void records.push(format(...args))
   const node = (env: Record<string, string> = {}) =>
-    Layer.provide(RaftNode.layer([], { directory, exitOnFatal: false }), [
+    Layer.provide(RaftNode.layer([], { ...layers, directory, exitOnFatal: false }), [
       RaftConfig.layer(busyMachine),
       ConfigProvider.layer(ConfigProvider.fromEnvRecord({ RAFT_TCP_LISTEN: "127.0.0.1:0", ...env })),
       Layer.succeed(Console.Console, { ...console, log: into(stdout), error: into(stderr) })
@@ -37,6 +37,13 @@ it.live("logs one line at each start, which says whether it created a cluster", 
     assert.include(stderr[0], `its data in ${directory}: it created a new cluster`)
     assert.match(stderr[1] ?? "", /^.* n1 started at .* it resumes at entry \d+ \(members: n1\).*$/)
     assert.include((yield* Effect.flip(run(node({ RAFT_CLUSTER: "shop" })))).message, "(RAFT_CLUSTER) back to raft")
+  }))
+
+it.live("logs no data directory if the storage is in memory", () =>
+  Effect.gen(function*() {
+    const { count, directory, node } = makeHost({ storage: MemoryStorage.layer })
+    yield* run(node())
+    assert.deepStrictEqual(["its data in memory: it created", directory].map(count), [1, 0])
   }))
 
 it.live("logs a failed start once, and runMain does not repeat it", () =>

@@ -36,30 +36,34 @@ export const overruled = (services: Names, index: Index): string =>
   `this version replays ${services.join(", ") || "the log"} differently, so the node keeps the state that it ` +
   `saved at entry ${index}. To edit a command in a cluster, ${declareEdit}`
 
+/** One checksum covers a handler's source and the node's `version`, so it does not show which of them differs. */
+const changed = (names: Names): string =>
+  `either the node's \`version\` attribute or the code of ${names.join(", ")} has changed`
+
 export const disagrees = (handlers: Names, index: Index): string =>
-  `the code of ${handlers.join(", ")} has changed, and the state at entry ${index} differs from another member's`
+  `${changed(handlers)}, and the state at entry ${index} differs from another member's`
 
 export const unchecked = (handlers: Names, since: Index): string =>
-  `the code of ${handlers.join(", ")} has changed, and no earlier hash covers its commands from entry ${since} on. ` +
-  "If the edit changes their results, correct the state with a command"
+  `${changed(handlers)}, and no earlier hash covers its commands from entry ${since} on. ` +
+  "If an edit changes their results, correct the state with a command"
 
 export const waiting = (handlers: Names, members: Names): string =>
-  `the code of ${handlers.join(", ")} has changed, so this node serves nothing until it has caught up and ` +
+  `${changed(handlers)}, so this node serves nothing until it has caught up and ` +
   `compared its state with ${members.join(" or ") || "an earlier hash or another member"}`
 
 export const blockedPeer = (id: string, since: Index): string =>
   `${id} is blocked, so start it with the version that it ran before. Otherwise, ${acceptWith(since)}`
 
 export const incomparable = (handlers: Names, since: Index): string =>
-  `the code of ${handlers.join(", ")} has changed. Its commands from entry ${since} on are not compared, because ` +
+  `${changed(handlers)}. Its commands from entry ${since} on are not compared, because ` +
   "no member with the same state schema can confirm them"
 
 export const unconfirmed = (services: Names, since: Index): string =>
-  `the code of ${services.join(", ")} has changed. Its commands from entry ${since} on are not compared, because no ` +
+  `${changed(services)}. Its commands from entry ${since} on are not compared, because no ` +
   "member with the same state schema can confirm them. If they now have other results, start the previous version"
 
 export const uncompared = (handlers: Names): string =>
-  `the code of ${handlers.join(", ")} has changed. It has applied only new commands, so their replies no longer wait ` +
+  `${changed(handlers)}. It has applied only new commands, so their replies no longer wait ` +
   "for a comparison"
 
 export const unsaved = (handlers: Names, since: Index): string =>

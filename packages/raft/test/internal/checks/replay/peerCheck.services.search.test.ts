@@ -131,7 +131,7 @@ describe.each(Object.entries(deploys))("beside %s", (_, deploy) => {
       yield* node(id).run(Effect.all([Raft.ready, visit, charge, Visits.use((client) => client.Reset())]))
     }
     assert.strictEqual(yield* node("n1").run(total), 600)
-    assert.deepStrictEqual([...warnings().matchAll(/the code of (.*) has changed/g)].map(([, id]) => id), [
+    assert.deepStrictEqual([...warnings().matchAll(/attribute or the code of (.*) has changed/g)].map(([, id]) => id), [
       ...uncompared
     ])
   })
