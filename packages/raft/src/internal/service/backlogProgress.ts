@@ -2,8 +2,8 @@
  * Tells a backlog from a stuck deadline, after a call of `onDue` that has left `due` unchanged.
  *
  * Suppose that 100,000 auctions close at midnight, 500 in each call: `due` returns midnight 200 times. It also does so,
- * forever, if a closed auction stays in its index. Both calls change the state, but only the first consumes something: a
- * collection shrinks, or another row with the same time comes first in an index.
+ * forever, if a closed auction stays in its index. Both calls change the state, but only the first consumes something:
+ * a collection shrinks, or another row with the same time comes first in an index.
  *
  * The result paces the leader's ticks and raises an alarm. It never affects the state.
  */

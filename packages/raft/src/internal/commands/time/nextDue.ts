@@ -40,8 +40,8 @@ export class NextDue {
   }
 
   /**
-   * Returns the cluster time at which the leader must log a tick. `scan` queries the state machine. `wake` is defined if
-   * the state machine has just made the changes that were due.
+   * Returns the cluster time at which the leader must log a tick. `scan` queries the state machine. `wake` is defined
+   * if the state machine has just made the changes that were due.
    */
   after(now: number, wake: Wake | undefined, scan: () => number): number {
     const start = this.clock.now()

@@ -1,8 +1,8 @@
 /**
  * Keeps a `deadline` alarm raised while a service's `due` or `onDue` keeps failing or makes no progress.
  *
- * Time counts only while calls fail, so an outage raises no alarm, and neither does the replay of an old failure. A node
- * without a problem does not poll.
+ * Time counts only while calls fail, so an outage raises no alarm, and neither does the replay of an old failure. A
+ * node without a problem does not poll.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
