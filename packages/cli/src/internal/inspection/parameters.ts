@@ -7,7 +7,7 @@ export const service = Argument.String("service").pipe(
   Argument.withDescription("ID of the service, as listed by `effect-raft services`")
 )
 
-export const showsRedacted = toggle("show-secrets", "Include the contents of Redacted values")
+export const showsRedacted = toggle("show-secrets", "Include Redacted values and the stores' encoded payloads")
 
 export const member = (defaultMember: string) =>
   Flag.String("from").pipe(

@@ -7,6 +7,7 @@ import * as Result from "effect/Result"
 import type { Scope } from "effect/Scope"
 import * as Connect from "../connection/connect.ts"
 import * as HelpText from "../flags/helpText.ts"
+import * as Parameters from "../inspection/parameters.ts"
 import { escaped } from "../terminal/escape.ts"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
@@ -16,7 +17,7 @@ import * as SqlWork from "./sqlWork.ts"
 import * as StoresWork from "./storesWork.ts"
 import * as WorkReport from "./workReport.ts"
 
-const allSources = [StoresWork.make(), SqlWork.source, CronWork.source]
+const allSources = (options: StoresWork.Options = {}) => [StoresWork.make(options), SqlWork.source, CronWork.source]
 
 const isRejection = (error: unknown): boolean => error instanceof Failure && error.code === 2
 
@@ -48,10 +49,10 @@ const about = "Covers SqlQueue, ReplicatedCron and @effect-raft/stores (entities
 
 export const command = Command.make(
   "work",
-  { json: Output.flag, ...Connect.flags },
-  Connect.handler(Effect.fnUntraced(function*(cluster, { json }) {
+  { showsRedacted: Parameters.showsRedacted, json: Output.flag, ...Connect.flags },
+  Connect.handler(Effect.fnUntraced(function*(cluster, { json, showsRedacted }) {
     const target = yield* targetOf(cluster)
-    const { failure, values, warnings } = yield* fromEach(allSources, ({ list }) => list(target))
+    const { failure, values, warnings } = yield* fromEach(allSources({ showsRedacted }), ({ list }) => list(target))
     const listing = {
       work: values.flatMap(({ work }) => work).sort((one, other) => one.name < other.name ? -1 : 1),
       failures: values.flatMap(({ failures }) => failures).sort((one, other) => other.at - one.at)
@@ -90,7 +91,7 @@ export const retry = Command.make(
   },
   Connect.handler(Effect.fnUntraced(function*(cluster, { activities, id, json, name }) {
     const target = yield* targetOf(cluster)
-    const sources = activities.length === 0 ? allSources : [StoresWork.make(activities)]
+    const sources = activities.length === 0 ? allSources() : [StoresWork.make({ activities })]
     const { failure, values } = yield* fromEach(sources, (source) => source.retry(target, name, id))
     const retried = values.flat()
     if (retried.length === 0) {

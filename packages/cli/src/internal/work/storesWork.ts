@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { load } from "../load.ts"
 import * as ServiceClient from "./serviceClient.ts"
-import { empty, type Retried, type Source, type Target } from "./source.ts"
+import { empty, type FailedWork, type Retried, type Source, type Target } from "./source.ts"
 
 /** One query that every release of the stores has. It is declared here because the package may not be installed. */
 class Queues extends Replicated.Service<Queues>()("effect-raft/stores/Queues", {
@@ -24,14 +24,30 @@ const storesOf = Effect.fnUntraced(function*(target: Target) {
   return yield* load(() => import("@effect-raft/stores/Overview"), "stores")
 })
 
-/** With `activities`, only a workflow that has started all of them is retried. */
-export const make = (activities: ReadonlyArray<string> = []): Source => ({
+/** Matches the start of a JSON object or array, but not a message such as "[404] not found". */
+const jsonStart = /^(?:\{"|\[(?:["[{]|(?:[\d.e+-]+|true|false|null)(?:,|\]$)))/
+
+/** The reason for an error without a message is the start of its JSON, which includes its `Redacted` fields. */
+const withoutFields = (failure: FailedWork): FailedWork => {
+  if (failure.kind === "queue" || !jsonStart.test(failure.why)) return failure
+  const [, tag = ""] = /^\{[^{]*?"_tag":"([^"]*)"/.exec(failure.why) ?? []
+  return failure.why === `{"_tag":"${tag}"}` ? failure : { ...failure, why: `${tag} <redacted>`.trimStart() }
+}
+
+export interface Options {
+  /** Only a workflow that has started all of these activities is retried. */
+  readonly activities?: ReadonlyArray<string>
+  readonly showsRedacted?: boolean
+}
+
+export const make = ({ activities = [], showsRedacted = false }: Options): Source => ({
   title: "the work of the stores",
   list: Effect.fnUntraced(function*(target) {
     const stores = yield* storesOf(target)
     if (stores === undefined) return empty
     const { failures, layerClient, work } = stores
-    return yield* ServiceClient.using(target, layerClient, Effect.all({ work, failures }))
+    const listing = yield* ServiceClient.using(target, layerClient, Effect.all({ work, failures }))
+    return showsRedacted ? listing : { ...listing, failures: listing.failures.map(withoutFields) }
   }),
   retry: Effect.fnUntraced(function*(target, name, id) {
     const stores = yield* storesOf(target)

@@ -3,7 +3,7 @@ import * as Stores from "@effect-raft/stores"
 import { RunningClock } from "@effect-raft/testing"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it } from "@effect/vitest"
-import { ConfigProvider, Effect, Layer, References, Schema } from "effect"
+import { ConfigProvider, Effect, Layer, Redacted, References, Schema } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import {
   ClusterSchema,
@@ -14,7 +14,7 @@ import {
   Sharding,
   ShardingConfig
 } from "effect/cluster"
-import { PersistedQueue } from "effect/persistence"
+import { KeyValueStore, PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { TestConsole } from "effect/testing"
 import { Activity, DurableDeferred, Workflow } from "effect/workflow"
@@ -48,12 +48,17 @@ const bank = Bank.toLayer({
     to === "eve" ? Effect.fail("eve has no account") : to === "slow" ? Effect.never : Effect.succeed(to)
 })
 
-const runner = Layer.merge(orders, bank).pipe(
+const Secret = Schema.Redacted(Schema.String)
+class Expired extends Schema.TaggedError<Expired>()("Expired", { token: Secret }) {}
+const Reset = Workflow.make("Reset", { payload: { token: Secret }, error: Expired, idempotencyKey: () => "reset" })
+const resets = Reset.toLayer(({ token }) => Effect.fail(new Expired({ token })))
+
+const runner = Layer.mergeAll(orders, bank, resets).pipe(
   Layer.provideMerge(ClusterWorkflowEngine.layer),
   Layer.provideMerge(Sharding.layer),
   Layer.provide([Runners.layerNoop, RunnerHealth.layerNoop]),
   Layer.provideMerge(PersistedQueue.layer),
-  Layer.provide(Stores.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } })),
+  Layer.provideMerge(Stores.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } })),
   Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]),
   Layer.provide(ShardingConfig.layer({ entityMessagePollInterval: 500 }))
 )
@@ -125,3 +130,52 @@ describe("effect-raft work", () => {
       Effect.provide([MemoryNetwork.layer(), RunningClock.layer])
     ))
 })
+
+it.effect("no command prints a payload of the stores without --show-secrets", () =>
+  Effect.gen(function*() {
+    const token = Redacted.make("hunter2")
+    yield* Effect.flip(Reset.execute({ token }))
+    yield* KeyValueStore.toSchemaStore(yield* KeyValueStore.KeyValueStore, Secret).set("k", token)
+    const mails = yield* PersistedQueue.make({ name: "mails", schema: Secret, maxAttempts: 1 })
+    yield* mails.offer(token)
+    yield* Effect.flip(mails.take(() => Effect.fail(new Expired({ token }))))
+    yield* Effect.sleep("1 second")
+
+    const state = (store: string, ...path: Array<string>) => ["state", `effect-raft/stores/${store}`, ...path]
+    const call = (store: string, name: string, payload: object) => [
+      "call",
+      `effect-raft/stores/${store}`,
+      name,
+      JSON.stringify(payload)
+    ]
+    const firstRow = (args: Array<string>) =>
+      Effect.map(effectRaft(...args, "--json"), ({ out }) => JSON.parse(out).rows[0])
+    const { key: id, value: { entity, key, tag, type } } = yield* firstRow(state("Mailboxes", "requests"))
+    const stored = yield* firstRow(state("Keys"))
+    const commands = [
+      ["work"],
+      state("Keys"),
+      state("Keys", stored.key, "text"),
+      state("Queues"),
+      state("Mailboxes"),
+      call("Keys", "Get", { key: stored.key }),
+      call("Keys", "GetMany", { keys: [stored.key, "absent"] }),
+      call("Queues", "Failures", { queue: null, after: null }),
+      call("Mailboxes", "Failures", { after: null }),
+      call("Mailboxes", "ByKey", { key }),
+      call("Mailboxes", "Answers", { ids: [id], isAll: true, skip: 0 }),
+      call("Mailboxes", "Replies", { ids: [id], isAll: true }),
+      call("Mailboxes", "Requests", { type, entity, tag, after: "" }),
+      call("Mailboxes", "ByAddress", { type, entity, tag })
+    ]
+    for (const args of commands) {
+      const { out } = yield* effectRaft(...args, "--json")
+      assert.notInclude(out, "hunter2", args.join(" "))
+      assert.include(out, "<redacted>", args.join(" "))
+      assert.include((yield* effectRaft(...args, "--json", "--show-secrets")).out, "hunter2", args.join(" "))
+    }
+    assert.include((yield* effectRaft("work")).out, "Expired <redacted>")
+  }).pipe(
+    Effect.provide(Layer.provideMerge(runner, [MemoryNetwork.layer(), RunningClock.layer])),
+    Effect.provideService(References.MinimumLogLevel, "None")
+  ))

@@ -4,6 +4,7 @@
  * Large results are paginated because remote clients have a response size limit.
  */
 import * as Replicated from "effect-raft/Replicated"
+import { EncodedText } from "effect-raft/shared/EncodedText"
 import * as Schema from "effect/Schema"
 import * as States from "./keysState.ts"
 
@@ -37,7 +38,7 @@ export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", 
   state: States.KeysState,
   commands: {
     Set: Replicated.command({ payload: { key: Text, value: Value, millis }, success: Void }),
-    SetMany: Replicated.command({ payload: { entries: List(Struct({ key: Text, text: Text, millis })) } }),
+    SetMany: Replicated.command({ payload: { entries: List(Struct({ key: Text, text: EncodedText, millis })) } }),
     /** Compare-and-swap: replaces the value if it equals `before`. Otherwise returns the current value as `found`. */
     Replace: Replicated.command({
       payload: { key: Text, before: Value, after: Value },
@@ -52,7 +53,7 @@ export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", 
   queries: {
     Get: Replicated.query({ payload: { key: Text }, success: UndefinedOr(Value) }),
     /** The values of `keys`, in order. The list ends early if the response is full. */
-    GetMany: Replicated.query({ payload: { keys: List(Text) }, success: List(UndefinedOr(Text)) }),
+    GetMany: Replicated.query({ payload: { keys: List(Text) }, success: List(UndefinedOr(EncodedText)) }),
     Size: Replicated.query({ success: Int }),
     List: Replicated.query({ success: List(Text) }),
     /** The keys after `after` in sorted order, as many as fit in the response. */

@@ -4,6 +4,7 @@
  * Both share one map. Each value with a TTL has an index entry, `[time, key]`, which sorts after all string keys. If no
  * value has a TTL, the state has the same format as in older versions.
  */
+import { EncodedText } from "effect-raft/shared/EncodedText"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -11,7 +12,7 @@ import * as Schema from "effect/Schema"
 const { Boolean: Flag, Finite, optionalKey, String: Text, Struct, Tuple, Union } = Schema
 
 /** Bytes are stored as base64. */
-export const Value = Struct({ text: Text, isBinary: Flag })
+export const Value = Struct({ text: EncodedText, isBinary: Flag })
 export type Value = typeof Value.Type
 
 const Stored = Struct({ ...Value.fields, until: optionalKey(Finite) })

@@ -1,4 +1,5 @@
 /** The state of the `Queues` service: all elements and their delivery order. */
+import { EncodedText } from "effect-raft/shared/EncodedText"
 import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as HashMap from "effect/HashMap"
@@ -21,7 +22,7 @@ export const Status = Literals(["ready", "resting", "taken", "done", "over", "fa
 const Element = Schema.Struct({
   queue: Text,
   id: Text,
-  text: Text,
+  text: EncodedText,
   attempts: Int,
   maxAttempts: Int,
   status: Status,

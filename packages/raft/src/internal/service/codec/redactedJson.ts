@@ -7,9 +7,11 @@ import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
+import { isEncodedText } from "../../../shared/EncodedText.ts"
 import * as Placeholders from "../../primitives/placeholders.ts"
 import { changed, withoutDefault } from "./decodingDefault.ts"
 import { someOf } from "./encodedOption.ts"
+import { mappedParts } from "./schema/mappedParts.ts"
 import { classFieldsOf, idOf, partsOf, someLinked } from "./schema/schemaAst.ts"
 import { lossless } from "./uncheckedCodec.ts"
 
@@ -19,7 +21,8 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
 
 const isRedacted = (ast: AST): boolean => idOf(ast) === "effect/schema/Redacted"
 
-const hasRedacted = (ast: AST): boolean => someLinked(Schema.toCodecJson(schemaOf(ast)).ast, isRedacted)
+const hasSecret = (ast: AST): boolean =>
+  someLinked(Schema.toCodecJson(schemaOf(ast)).ast, (part) => isRedacted(part) || isEncodedText(part))
 
 const placeholderName = "a Redacted value"
 
@@ -42,34 +45,13 @@ const placeholderFor = (ast: AST): AST => {
   return changed(placeholder.ast, { context: ast.context })
 }
 
-const hiddenPartsOf = (ast: AST): object => {
-  switch (ast._tag) {
-    case "Objects":
-      return {
-        propertySignatures: ast.propertySignatures.map(({ name, type }) =>
-          new SchemaAST.PropertySignature(name, hiding(type))
-        ),
-        indexSignatures: ast.indexSignatures.map(({ parameter, type }) =>
-          new SchemaAST.IndexSignature(parameter, hiding(type))
-        )
-      }
-    case "Arrays":
-      return { elements: ast.elements.map(hiding), rest: ast.rest.map(hiding) }
-    case "Union":
-      return { types: ast.types.map(hiding) }
-    case "Suspend":
-      return { thunk: () => hiding(ast.thunk()) }
-    default:
-      return { typeParameters: partsOf(ast).map(hiding) }
-  }
-}
-
 /**
  * Returns a schema that encodes each `Redacted` as `"<redacted>"`. A custom transformation could put the secret
- * anywhere, so it is skipped, and the JSON has the decoded form. A custom type that contains a secret is hidden whole.
+ * anywhere, so it is skipped, and the JSON has the decoded form. A custom type that contains a secret is hidden whole,
+ * and so is an `EncodedText`.
  */
 export const hiding: (ast: AST) => AST = memoize((ast: AST): AST => {
-  if (!hasRedacted(ast)) return ast
+  if (!hasSecret(ast)) return ast
   const inner = classFieldsOf(ast) ?? withoutDefault(ast)
   if (inner !== undefined) return changed(hiding(inner), { context: ast.context })
   const some = someOf(ast)
@@ -77,8 +59,13 @@ export const hiding: (ast: AST) => AST = memoize((ast: AST): AST => {
     const encoding = ast.encoding?.map(({ to, transformation }) => new SchemaAST.Link(hiding(to), transformation))
     return changed(ast, { encoding, typeParameters: [SchemaAST.toType(hiding(some))] })
   }
-  if (isRedacted(ast) || !partsOf(ast).some(hasRedacted)) return placeholderFor(ast)
-  return changed(ast, { ...hiddenPartsOf(ast), encoding: undefined, checks: undefined, encodingChecks: undefined })
+  if (isRedacted(ast) || !partsOf(ast).some(hasSecret)) return placeholderFor(ast)
+  return changed(ast, {
+    ...mappedParts(ast, hiding),
+    encoding: undefined,
+    checks: undefined,
+    encodingChecks: undefined
+  })
 })
 
 const codecOf = memoize((ast: AST) => lossless(schemaOf(hiding(ast))))

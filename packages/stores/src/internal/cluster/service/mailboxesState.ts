@@ -3,6 +3,7 @@
  *
  * All three share one state because a reply is accepted only while its runner holds the shard's lock.
  */
+import { EncodedText } from "effect-raft/shared/EncodedText"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as HashMap from "effect/HashMap"
 import * as Schema from "effect/Schema"
@@ -11,7 +12,7 @@ import * as Deduplication from "../../deduplication.ts"
 /** Envelopes and replies are stored as opaque strings that only readers parse, so any payload is valid. */
 const Reply = Schema.Struct({
   id: Schema.String,
-  text: Schema.String,
+  text: EncodedText,
   /** The sequence number of a chunk; null for the exit, which is the last reply. */
   sequence: Schema.NullOr(Schema.Int),
   isAcked: Schema.Boolean,
@@ -22,7 +23,7 @@ const Reply = Schema.Struct({
 /** An acknowledgement of a chunk, or an interrupt. */
 const Note = Schema.Struct({
   id: Schema.String,
-  text: Schema.String,
+  text: EncodedText,
   place: Schema.Int,
   isInterrupt: Schema.Boolean,
   /** Whether the request's exit was stored after this message. */
@@ -30,7 +31,7 @@ const Note = Schema.Struct({
 })
 
 const Request = Schema.Struct({
-  text: Schema.String,
+  text: EncodedText,
   type: Schema.String,
   entity: Schema.String,
   tag: Schema.String,
