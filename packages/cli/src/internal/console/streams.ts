@@ -22,7 +22,7 @@ export const Streams = Context.Reference<Streams>("@effect-raft/cli/Streams", {
 export class OutputFailed extends Data.TaggedError("OutputFailed") {}
 
 /** Completes once the text is written, so that a slow reader slows the query down. */
-export const write = (output: Writable, text: string): Effect.Effect<void, OutputFailed> =>
+export const write = (output: Writable, text: string | Uint8Array): Effect.Effect<void, OutputFailed> =>
   Effect.callback((resume) => {
     output.write(text, (error) => resume(error ? Effect.fail(new OutputFailed()) : Effect.void))
   })

@@ -1,46 +1,21 @@
-/** `effect-raft export`: writes the state of a typed service to a file of JSON lines. */
-import * as NewFile from "@effect-raft/storage/NewFile"
+/** `effect-raft export`: writes the state of a typed service as JSON lines. */
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"
-import type { PlatformError } from "effect/PlatformError"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { randomUUID } from "node:crypto"
 import * as Connect from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
 import * as DataMembers from "../console/dataMembers.ts"
 import * as Paths from "../flags/paths.ts"
-import { describeErrno } from "../terminal/errno.ts"
 import { escaped } from "../terminal/escape.ts"
-import { Failure } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
+import * as ExportTarget from "./exportTarget.ts"
 import * as Parameters from "./parameters.ts"
 import * as Source from "./source.ts"
-
-const notExported = (code: 1 | 2, reason: string) => new Failure({ code, sentence: `Nothing was exported: ${reason}` })
-
-/** Starts a file that gets its name only in `publish`. Closing the scope before that removes it. */
-const draftOf = Effect.fnUntraced(function*(file: string) {
-  if (file === "" || file === "-") return yield* notExported(2, "the output must be a file name")
-  const files = yield* FileSystem.FileSystem
-  const exists = notExported(2, `${file} already exists`)
-  const orFail = Effect.mapError(({ message, reason }: PlatformError) =>
-    notExported(2, `cannot write ${file}: ${describeErrno(reason.cause) ?? message}`)
-  )
-  if (yield* orFail(files.exists(file))) return yield* exists
-  const path = `${file}.partial-${randomUUID().slice(0, 8)}`
-  yield* Effect.addFinalizer(() => Effect.ignore(files.remove(path)))
-  const draft = yield* orFail(files.open(path, { flag: "wx", mode: 0o600 }))
-  return {
-    write: (bytes: Uint8Array) => bytes.length === 0 ? Effect.void : orFail(draft.writeAll(bytes)),
-    publish: Effect.filterOrFail(NewFile.publish(path, file), (isPublished) => isPublished, () => exists)
-  }
-})
 
 /** Puts the leader last, to keep load off it. */
 const followersFirst = (cluster: Connect.Cluster, ids: ReadonlyArray<string>) =>
@@ -61,14 +36,16 @@ export const command = Command.make(
   "export",
   {
     service: Parameters.service,
-    file: Paths.argument("file").pipe(Argument.withDescription("File to create")),
+    file: Paths.argument("file").pipe(
+      Argument.withDescription("File to create, a named pipe, or - for standard output")
+    ),
     showsRedacted: Parameters.showsRedacted,
     member: Parameters.member("a follower"),
     json: Output.flag,
     ...Connect.flags
   },
   Connect.handler(Effect.fnUntraced(function*(cluster, { file, json, member, service, showsRedacted }) {
-    const draft = yield* draftOf(file)
+    const target = yield* ExportTarget.open(file)
     const ids = yield* followersFirst(cluster, yield* DataMembers.find(cluster, Option.getOrUndefined(member)))
     const open = Source.read(cluster, ids, (node) => node.exportState?.({ service, showsRedacted }))
     const { id, response: { asOf, bytes, rows } } = yield* Progress.during(
@@ -78,21 +55,22 @@ export const command = Command.make(
     )
     let [lines, size] = [0, 0]
     const copy = bytes.pipe(
-      Stream.mapError((error) => notExported(1, `reading from ${id} failed: ${Source.explain(error)}`)),
+      Stream.mapError((error) => target.aborted(`reading from ${id} failed: ${Source.explain(error)}`)),
       Stream.runForEach((chunk) => {
         lines += countLines(chunk)
         size += chunk.length
-        return draft.write(chunk)
+        return target.write(chunk)
       })
     )
     const total = FormatUnits.of(rows, "row", "rows")
     yield* Progress.during(
-      Effect.andThen(copy, draft.publish),
+      Effect.andThen(copy, target.finish),
       Effect.sync(() => `exported ${Math.max(0, lines - 1)} of ${total} (${FormatUnits.bytes(size)})`)
     )
+    if (ExportTarget.isStandardOutput(file)) return
     const text = `Exported ${service} at entry ${asOf} to ${file} (${total}, ${FormatUnits.bytes(size)}).`
     yield* Output.print(json, escaped(text), { service, file, node: id, asOf, rows, size })
-  }))
+  }, Effect.catchTag("OutputFailed", () => Effect.void)))
 ).pipe(
   Command.withShortDescription("Write a service's state as JSON lines"),
   Command.withDescription(

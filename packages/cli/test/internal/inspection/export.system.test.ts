@@ -3,9 +3,13 @@ import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, FileSystem } from "effect"
 import { TestConsole } from "effect/testing"
+import { execFileSync } from "node:child_process"
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import { readFile } from "node:fs/promises"
 import { join } from "node:path"
+import { Writable } from "node:stream"
 import * as Connect from "../../../src/internal/connection/connect.ts"
+import { Streams } from "../../../src/internal/console/streams.ts"
 import { temporary } from "../../Directory.ts"
 import * as WorkCluster from "../work/WorkCluster.ts"
 import * as Shop from "./Shop.ts"
@@ -62,4 +66,36 @@ it.live("leaves no file after a rejection, an interruption or the loss of the no
     const { code, err } = yield* exportWith(n2.stop)
     assert.include(err, "Nothing was exported: reading from n2 failed")
     assert.deepStrictEqual([code, readdirSync(directory)], [1, []])
+  })))
+
+it.live("writes only the lines to standard output or a named pipe", () =>
+  WorkCluster.runLive(Effect.gen(function*() {
+    const { cli, directory, file } = yield* setUp
+    const rowsOf = (bytes: Buffer) => String(bytes).split("\n").slice(1)
+    yield* cli("export", "shop/Orders", file)
+    const expected = rowsOf(readFileSync(file))
+    const piped = Effect.fnUntraced(function*(name: string, error?: Error) {
+      const chunks: Array<Buffer> = []
+      const output = new Writable({
+        write: (chunk, _, done) => {
+          chunks.push(chunk)
+          done(error)
+        }
+      }).on("error", () => {})
+      const result = yield* Effect.updateService(cli("export", "shop/Orders", name), Streams, (all) => ({
+        ...all,
+        output
+      }))
+      assert.deepInclude(result, { code: 0, out: "" })
+      return chunks
+    })
+    for (const name of ["-", "/dev/stdout"]) assert.deepStrictEqual(rowsOf(Buffer.concat(yield* piped(name))), expected)
+    assert.lengthOf(yield* piped("-", new Error("EPIPE")), 1)
+
+    if (process.platform === "win32") return
+    const fifo = join(directory, "fifo")
+    execFileSync("mkfifo", [fifo])
+    const lateReader = Effect.delay(Effect.promise(() => readFile(fifo)), "200 millis")
+    const [{ code }, bytes] = yield* Effect.all([cli("export", "shop/Orders", fifo), lateReader], { concurrency: 2 })
+    assert.deepStrictEqual([code, rowsOf(bytes)], [0, expected])
   })))
