@@ -18,7 +18,7 @@ import * as StateText from "./stateText.ts"
 const bound = (name: string, description: string) =>
   Flag.String(name).pipe(
     Flag.withMetavar("VALUE"),
-    Flag.withDescription(`${description}; repeat it for each element of the key`),
+    Flag.withDescription(`${description}; write a compound key as JSON, or repeat the flag for each element`),
     Flag.atLeast(0)
   )
 

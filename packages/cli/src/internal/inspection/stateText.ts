@@ -17,7 +17,9 @@ const maxFields = 24
 const needsQuotes = /^(?:|null|true|false)$|^["[{\s]|\s$|\p{Cc}/u
 
 const cellOf = (value: Json): string =>
-  escaped(typeof value === "string" && !needsQuotes.test(value) ? value : JSON.stringify(value))
+  typeof value === "string" && !needsQuotes.test(value) && escaped(value) === value
+    ? value
+    : escaped(JSON.stringify(value))
 
 const isObject = (value: Json): value is JsonObject =>
   typeof value === "object" && value !== null && !Array.isArray(value)

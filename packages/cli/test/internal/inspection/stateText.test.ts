@@ -25,3 +25,7 @@ it("rows that are not all objects share a column, which shortens long values", (
 })
 
 it("an empty page has no heading", () => assert.deepStrictEqual(linesOf(), ["0 rows at entry 7."]))
+
+it("a string with an escape is printed as JSON, which a path or a bound reads back", () => {
+  assert.strictEqual(linesOf("a\u202e")[1], `  0    "a\\u202e"`)
+})

@@ -88,7 +88,7 @@ export const StateRequest = Schema.Struct({
   index: Schema.optional(Schema.String),
   /**
    * The first elements of the index key, or else of the key of a `Table` or `SortedMap`. Where an element is not a
-   * string, a string is read as its JSON or as an ISO 8601 date.
+   * string, a string is read as its JSON or as an ISO 8601 date. A sole element may also be the JSON of a whole key.
    */
   prefix: Elements,
   /** The inclusive lower bound, written like `prefix`. */

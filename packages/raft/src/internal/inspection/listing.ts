@@ -8,7 +8,7 @@ import { type Steps, stepSize } from "../sortedMap/bulkLoad.ts"
 import { compare, type Key, max, min } from "../sortedMap/keyOrder.ts"
 import { Table } from "../sortedMap/table.ts"
 import { type AnyTable, entryOf } from "../sortedMap/tableQueries.ts"
-import { Walk } from "../sortedMap/walk.ts"
+import { type Bounds, Walk } from "../sortedMap/walk.ts"
 import { reject, type StateRequest } from "./contract.ts"
 import { boundsOf } from "./keyBounds.ts"
 import type { Collection, Row } from "./stateTree.ts"
@@ -25,11 +25,10 @@ export const hasRange = ({ from, prefix, to }: StateRequest): boolean =>
 
 const ofTree = <V>(
   tree: Btree.Node<Key, V>,
-  request: StateRequest,
+  bounds: Bounds,
   after: Key | undefined,
   rowOf: (key: Key, value: V) => Row
 ): Listing => {
-  const bounds = boundsOf(tree, request)
   const rest = bounds.isBackwards ? { to: min(after, bounds.to) } : { from: max(after, bounds.from) }
   function* rows() {
     for (const walk = new Walk(tree, { ...bounds, ...rest }); walk.advance();) {
@@ -43,11 +42,11 @@ const ofTree = <V>(
  * Like `ofTree`, but a position counts rows from the start of the range. An index of sessions by token has secrets in
  * its keys, which a cursor would print.
  */
-const ofSecretTree: typeof ofTree = (tree, request, after, rowOf) => {
-  const { from, isBackwards, to } = boundsOf(tree, request)
+const ofSecretTree: typeof ofTree = (tree, bounds, after, rowOf) => {
+  const { from, isBackwards, to } = bounds
   const last = typeof after === "number" ? after : -1
   const rank = isBackwards ? Btree.rankOf(tree, to) - 1 - last : Btree.rankOf(tree, from) + last
-  const { rows, size } = ofTree(tree, request, last < 0 ? undefined : Btree.keyAt(tree, rank), rowOf)
+  const { rows, size } = ofTree(tree, bounds, last < 0 ? undefined : Btree.keyAt(tree, rank), rowOf)
   return { size, rows: last >= size ? [] : Iterable.map(rows, ([, row], at) => [last + 1 + at, row] as const) }
 }
 
@@ -79,9 +78,12 @@ export function* list(collection: Collection, request: StateRequest, after: Key 
   if (index !== undefined) {
     if (!(value instanceof Table)) return reject("Invalid", `only a Table has indexes, unlike this ${kind}`)
     const select = hasHidden(collection.rowAst) ? ofSecretTree : ofTree
-    return select(yield* treeOf(value, index), request, after, (_, key) => entryOf(value, key))
+    const tree = yield* treeOf(value, index)
+    return select(tree, boundsOf(tree, request), after, (_, key) => entryOf(value, key))
   }
-  if (isSortedMap(value)) return ofTree(value.root, request, after, (key, row) => [key, row])
+  if (isSortedMap(value)) {
+    return ofTree(value.root, boundsOf(value.root, request, collection), after, (key, row) => [key, row])
+  }
   if (hasRange(request)) return reject("Invalid", `only a Table or a SortedMap has ranges, unlike this ${kind}`)
   const last = typeof after === "number" ? after : undefined
   if (Array.isArray(value)) return { size: value.length, rows: ofArray(value, isBackwards, last) }

@@ -21,6 +21,10 @@ const structWith = memoize((field: SchemaAST.PropertySignature) => new SchemaAST
 
 export const textOf = (ast: SchemaAST.AST, value: unknown): string => StrictJson.write(codecOf(ast).encode(value))
 
+/** The name and the value of a field, or "" if the JSON of its struct omits the field. */
+export const fieldTextOf = (field: SchemaAST.PropertySignature, value: unknown): string =>
+  textOf(structWith(field), { [field.name]: value }).slice(1, -1)
+
 /** The JSON that a snapshot would have for a value. */
 export const complete = (ast: SchemaAST.AST, value: unknown): Iterable<string> =>
   lengthOf(value, stepLength) < stepLength ? [textOf(ast, value)] : write(planOf(ast), value)
@@ -58,7 +62,7 @@ function* writeFields(struct: Struct, abridgement: Abridgement): Fragments {
     const content = fieldOf(struct, field)
     if (content === undefined) continue
     if (open(content)._tag === "Leaf" && abridgement.replaceLeaf?.(content.value) === undefined) {
-      const text = textOf(structWith(field), { [field.name]: content.value }).slice(1, -1)
+      const text = fieldTextOf(field, content.value)
       if (text === "") continue
       yield separator + text
     } else {

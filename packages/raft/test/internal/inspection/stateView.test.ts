@@ -10,6 +10,7 @@ import { collectionsIn, type Typed } from "../../../src/internal/inspection/stat
 import { viewOf } from "../../../src/internal/inspection/stateView.ts"
 import { withoutPauses } from "../../../src/internal/primitives/withoutPauses.ts"
 import { hiding } from "../../../src/internal/service/codec/redactedJson.ts"
+import type { Key } from "../../../src/internal/sortedMap/keyOrder.ts"
 import { type Codec, declarationsOf } from "../../fixtures/DeclaredStates.ts"
 
 type Request = Omit<StateRequest, "service">
@@ -188,4 +189,51 @@ it("a shape describes the JSON of a payload", () => {
   assert.strictEqual(shapeOf(Post.ast), "{ at: ISO date, tags: Array<string>, note?: string, token: string }")
   const Tree: Codec = Schema.Tuple([Schema.Number, Schema.Literals(["a", 1]), Schema.Array(Schema.suspend(() => Tree))])
   assert.strictEqual(shapeOf(Tree.ast), `[number, "a" | 1, Array<…>]`)
+})
+
+it.each<[Schema.Codec<Key>, Array<Key>]>([
+  [Schema.Tuple([Schema.String, Schema.Int]), [["eu", 7], ["eu", 8], ["us", 1]]],
+  [Schema.Tuple([Schema.BigInt, Schema.Number]), [[1n, 1], [1n, Infinity], [2n, 0]]],
+  [Schema.Tuple([Schema.Tuple([Schema.String]), Schema.Int]), [[["a"], 1], [["a"], 2], [["b"], 1]]],
+  [Schema.Union([Schema.String, Schema.Tuple([Schema.Int, Schema.String])]), ["a", "b", [1, "a"], [2, "b"]]],
+  [Schema.String, ["", " a", "[1]", "true"]]
+])("the JSON of a key is a bound, also after its row is removed (%#)", (Key, stored) => {
+  const stateOf = (all: Array<Key>) =>
+    typed(SortedMap.schema(Key, Schema.Int), SortedMap.fromIterable(all.map((key) => [key, 0])))
+  const printed = keys(stateOf(stored), {})
+  for (const [at, key] of printed.entries()) {
+    const bound = [JSON.stringify(key)]
+    assert.deepStrictEqual(keys(stateOf(stored), { from: bound }), printed.slice(at))
+    assert.deepStrictEqual(keys(stateOf(stored), { to: [key] }), printed.slice(0, at))
+    assert.deepStrictEqual(keys(stateOf(stored.toSpliced(at, 1)), { from: bound }), printed.slice(at + 1))
+  }
+})
+
+it("a bound in JSON may be the start of a key, unless the stored strings are JSON too", () => {
+  assert.deepStrictEqual(keys(posts, { index: "byTag", prefix: [`["2030"]`], from: [`["2030","2030-01-07"]`] }), [2, 0])
+  assert.throws(() => keys(posts, { index: "byTag", prefix: ["[all]"] }), "is not valid JSON")
+  const Pairs = SortedMap.schema(Schema.Tuple([Schema.String, Schema.Int]), Schema.Int)
+  const state = typed(Pairs, SortedMap.make<readonly [string, number], number>([[`["a"]`, 1], 0], [["a", 1], 0]))
+  assert.deepStrictEqual(keys(state, { prefix: [`["a"]`] }), [[`["a"]`, 1]])
+  assert.deepStrictEqual(keys(state, { from: [`["a",1]`] }), [["a", 1]])
+})
+
+it("an ambiguous or impossible date is neither a bound nor a key", () => {
+  const days = typed(Schema.HashMap(Schema.Date, Schema.Int), HashMap.make([new Date("2030-05-01"), 1]))
+  assert.strictEqual(valueAt(days, "1 May 2030"), 1)
+  for (const text of ["2030-04-31", "05.01.2030"]) {
+    assert.throws(() => valueAt(days, text), "ISO 8601")
+    assert.throws(() => keys(posts, { index: "byDate", from: [text] }), "ISO 8601")
+  }
+})
+
+it("a path may end at a field that the JSON omits", () => {
+  assert.throws(() => valueAt(posts, 1, "note"), "the optional field note is absent")
+  const Row = Schema.Struct({
+    _tag: Schema.tagDefaultOmit("Row"),
+    some: Schema.OptionFromOptionalKey(Schema.Int),
+    none: Schema.OptionFromNullOr(Schema.Int)
+  })
+  const row = typed(Row, { _tag: "Row", some: Option.some(1), none: Option.none() })
+  assert.deepStrictEqual(["_tag", "some", "none"].map((name) => valueAt(row, name)), ["Row", 1, null])
 })

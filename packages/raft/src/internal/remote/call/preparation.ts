@@ -6,11 +6,12 @@ import type * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import { isInternal } from "../../../shared/InternalCommands.ts"
 import * as Json from "../../../shared/Json.ts"
+import { strictDates } from "../../inspection/strictDates.ts"
 import { lineOf } from "../../primitives/defects.ts"
 import { unknownName } from "../../primitives/nearestName.ts"
 import * as Placeholders from "../../primitives/placeholders.ts"
 import { isTooDeep, tooDeep } from "../../service/codec/depthLimit.ts"
-import { jsonAstOf, objectTypesOf, typesAt } from "../../service/codec/payloadEncoder.ts"
+import { jsonAstOf, make as codecOf, objectTypesOf, typesAt } from "../../service/codec/payloadEncoder.ts"
 import * as StrictDecoder from "../../service/codec/strictDecoder.ts"
 import { callable } from "../../service/commandVersions.ts"
 import * as JsonDefaults from "../../service/defaults/jsonDefaults.ts"
@@ -60,11 +61,12 @@ const complete = Effect.fnUntraced(function*({ payload, payloadSchema, prune }: 
   const hidden = Placeholders.findIn(given).slice(0, maxProblems)
   if (hidden.length > 0) return yield* Effect.fail(hidden.map(({ advice, path }) => at(path, advice)))
   const json = yield* Effect.orDie(JsonDefaults.apply(payloadSchema.ast, given))
+  const schema = Schema.make<Operation["payloadSchema"]>(strictDates(payloadSchema.ast))
   return yield* Effect.try({
-    // The JSON is encoded again, because members in different time zones would read "2030-01-01 12:00" differently.
-    try: () => JSON.stringify(payload.encode(StrictDecoder.decoder(payloadSchema, payload.decode)(json))),
+    // The JSON is encoded again, because the service's own schema would read "2030-01-01 12:00" in local time.
+    try: () => JSON.stringify(payload.encode(StrictDecoder.decoder(schema, codecOf(schema).decode)(json))),
     catch: (error) => {
-      const problems = problemsOf(payloadSchema, json)
+      const problems = problemsOf(schema, json)
       return problems.length > 0 ? problems : [lineOf(error)]
     }
   })
