@@ -14,7 +14,8 @@ const writers = [
   { since: "0.3.0", writer: "WorkWriter.ts", files: ["StoredWork.ts"] },
   { since: "0.6.0", writer: "raftNode/NodeWriter.ts", files: inRaftNode("StoredApp.ts", "StoredMain.ts") },
   { since: "0.7.0", writer: "raftNode/CrashWriter.ts", files: inRaftNode("CrashingWork.ts") },
-  { since: "0.8.0", writer: "raftNode/TableWriter.ts", files: inRaftNode("StoredTables.ts") }
+  { since: "0.8.0", writer: "raftNode/TableWriter.ts", files: inRaftNode("StoredTables.ts") },
+  { since: "0.9.0", writer: "raftNode/DateWriter.ts", files: inRaftNode("StoredDates.ts") }
 ]
 
 const release = releases.find((each) => each === process.argv[2])

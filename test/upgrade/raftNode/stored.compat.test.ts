@@ -4,7 +4,7 @@ import * as RetainedLog from "@effect-raft/storage/RetainedLog"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { execFile } from "node:child_process"
-import { cpSync, readdirSync, readFileSync } from "node:fs"
+import { cpSync, globSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { promisify } from "node:util"
@@ -13,17 +13,21 @@ import { programOf, sources } from "../../fixtures/programs.ts"
 import { bundleProgram } from "../../released/bundleProgram.ts"
 import { copyPrograms, partnersSince, type Release, releasesSince, unpack } from "../../released/Release.ts"
 import { pods, type Resumed, type Visited } from "./StoredApp.ts"
+import type { Printed } from "./StoredDates.ts"
 import type { Task } from "./StoredMain.ts"
 
 const current = programOf("stored")
 
 const imported = ["StoredApp.ts", "pastClock.ts"].map((name) => join(import.meta.dirname, name))
 
-const run = <A>(program: string, cwd: string, task: Task | "resume-custom", price = 100) =>
+const outputOf = <A>(cwd: string, ...args: ReadonlyArray<string>) =>
   Effect.promise(async (signal): Promise<A> => {
     const options = { cwd, signal, timeout: 120_000 }
-    return JSON.parse((await promisify(execFile)(process.execPath, [program, task, String(price)], options)).stdout)
+    return JSON.parse((await promisify(execFile)(process.execPath, args, options)).stdout)
   })
+
+const run = <A>(program: string, cwd: string, task: Task | "resume-custom", price = 100) =>
+  outputOf<A>(cwd, program, task, String(price))
 
 /** Recovers the database as it was before the archived `DELETE`, and returns its users. */
 const usersBeforeMistake = Effect.fnUntraced(function*(folder: string) {
@@ -139,6 +143,40 @@ describe.each(releasesSince("0.8.0"))("tables that %s wrote in a struct, a class
           assert.deepStrictEqual([found.before, found.alarms], [last.after, []])
           last = found
         }
+      }).pipe(Effect.scoped)
+  )
+})
+
+describe.each(releasesSince("0.9.0"))("lots that %s wrote with dates, a migration and a dueVersion", (release) => {
+  const source = join(import.meta.dirname, "StoredDates.ts")
+  const old = partnersSince("0.9.0").includes(release)
+    ? join(copyPrograms(release, [source, join(import.meta.dirname, "pastClock.ts")]), "StoredDates.ts")
+    : undefined
+
+  it.live.each([
+    { name: "unmigrated", lots: 126, hasCheckpoints: true },
+    { name: "unmigrated", lots: 126, hasCheckpoints: false },
+    { name: "stopped", lots: 378, hasCheckpoints: true },
+    { name: "killed", lots: 378, hasCheckpoints: true }
+  ])(
+    "keep their dates, and close if they are overdue ($name, checkpoints: $hasCheckpoints)",
+    ({ hasCheckpoints, lots, name }) =>
+      Effect.gen(function*() {
+        const cwd = yield* copyOf(release, `dates-${name}`)
+        // Like a member of a cluster, the node must then migrate its snapshot and replay its log with `previousDue`.
+        if (!hasCheckpoints) { for (const file of globSync("data/raft/checkpoint-*", { cwd })) rmSync(join(cwd, file)) }
+        const { after: stored }: Printed = JSON.parse(readFileSync(join(cwd, "printed.json"), "utf8"))
+        assert.lengthOf(stored, lots)
+
+        const found = yield* outputOf<Printed>(cwd, source, "3", "snapshot")
+        const closed = { at: found.before.find(({ term }) => term === "day")?.closed?.at ?? 0, dueVersion: 2 }
+        assert.closeTo(closed.at, Date.now(), 3_600_000)
+        const expected = stored.map((lot) => lot.term === "day" ? { ...lot, closed } : lot)
+        assert.deepStrictEqual([found.before, found.alarms], [expected, []])
+
+        if (old === undefined) return
+        const back = yield* outputOf<Printed>(cwd, old, "3")
+        assert.deepStrictEqual([back.before, back.alarms], [found.after, []])
       }).pipe(Effect.scoped)
   )
 })
