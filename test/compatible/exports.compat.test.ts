@@ -104,7 +104,7 @@ describe("exports", () => {
     const problems = compare(packages, old, current, join(work, release, "packages"))
     const accepted = [
       newestLevel,
-      ...widerIndexes,
+      ...releasesSince("0.9.0").includes(release) ? [] : widerIndexes,
       ...releasesSince("0.7.0").includes(release) ? [] : acceptedBefore070
     ]
     assert.strictEqual(problems.filter((problem) => !accepted.some((each) => each.test(problem))).join("\n"), "")

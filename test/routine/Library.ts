@@ -29,7 +29,7 @@ const installed = Effect.fnUntraced(function*(finishesJobs: boolean, install: (p
   return { app, cli: join(cli, "dist/main.js"), finishesJobs }
 })
 
-const ofRelease = (release: Release) =>
+export const ofRelease = (release: Release) =>
   installed(
     releasesSince("0.7.0").includes(release),
     (project) => cp(join(unpack(release), "node_modules"), join(project, "node_modules"), { recursive: true })

@@ -1,10 +1,11 @@
-/** Rolling upgrades and rollbacks of three `RaftNode` processes from the latest release, with clients of both. */
+/** Rolling upgrades and rollbacks of three `RaftNode` processes from a release, with clients of both. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { FeatureLevel } from "effect-raft/engine"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import { latest, versions } from "../released/Release.ts"
+import { ifComplete } from "../fixtures/completeRun.ts"
+import { latest, type Release, versions } from "../released/Release.ts"
 import * as Library from "../routine/Library.ts"
 import * as ShopCluster from "./ShopCluster.ts"
 
@@ -15,18 +16,32 @@ interface Status {
   readonly members: ReadonlyArray<{ readonly id: string; readonly release: string }>
 }
 
-const { current, old } = await ShopCluster.programsOf(latest, "shopOnRaftNode")
+const upgradeFrom = async (release: Release) => ({
+  ...await ShopCluster.programsOf(release, "shopOnRaftNode"),
+  release,
+  version: versions[release]
+})
+
+type Upgrade = Awaited<ReturnType<typeof upgradeFrom>>
+
+const fromLatest = await upgradeFrom(latest)
+
+/** 0.8.0 is the last release without feature level 3, so its cluster must be finalized before it gets dates. */
+const upgrades = [fromLatest, ...await Promise.all(ifComplete("b34df1e").map(upgradeFrom))]
 
 type Cluster = Effect.Success<ReturnType<typeof ShopCluster.make>>
 
 const statusOf = ({ cli }: Cluster) => Effect.map(cli("status", "--json"), ({ out }): Status => JSON.parse(out))
 
 /** Finalizes, after which the release can neither back the cluster up nor open its files. Leaves n1 stopped. */
-const finalize = Effect.fnUntraced(function*({ assertRefused, cli, cliOf, failures, nodes, root, writes }: Cluster) {
-  for (const { seen } of nodes) assert.include(seen.log, `It can roll back to effect-raft ${versions[latest]} until`)
+const finalize = Effect.fnUntraced(function*(
+  { assertRefused, cli, cliOf, failures, nodes, root, writes }: Cluster,
+  { release, version }: Upgrade
+) {
+  for (const { seen } of nodes) assert.include(seen.log, `It can roll back to effect-raft ${version} until`)
   assert.include((yield* cli("finalize")).text, `is now at feature level ${FeatureLevel.newest}`)
   yield* writes
-  const [oldCli, file] = [cliOf((yield* Library.released).cli), join(root, "backup")]
+  const [oldCli, file] = [cliOf((yield* Library.ofRelease(release)).cli), join(root, "backup")]
   assert.include((yield* oldCli("status")).out, `Feature level ${FeatureLevel.newest}.`)
   assert.include((yield* oldCli("backup", file)).text, "this version cannot decode its response")
   assert.isFalse(existsSync(file))
@@ -35,7 +50,10 @@ const finalize = Effect.fnUntraced(function*({ assertRefused, cli, cliOf, failur
 })
 
 /** Deploys a service with dates, and replaces the clients with ones that call it. */
-const addOffers = Effect.fnUntraced(function*({ clients, deploy, failures, launch, writes }: Cluster) {
+const addOffers = Effect.fnUntraced(function*(
+  { clients, deploy, failures, launch, writes }: Cluster,
+  { current, old }: Upgrade
+) {
   yield* deploy(current, [0, 1, 2], { hasOffers: true })
   assert.deepStrictEqual(failures(), [])
   for (const [at, program] of [old, current].entries()) {
@@ -46,10 +64,11 @@ const addOffers = Effect.fnUntraced(function*({ clients, deploy, failures, launc
   yield* Effect.replicateEffect(writes, 2)
 })
 
-it.live(
-  `a cluster is upgraded from ${versions[latest]}, rolled back, upgraded, finalized and given dates under load`,
-  () =>
+it.live.each(upgrades)(
+  "a cluster is upgraded from $version, rolled back, upgraded, finalized if needed and given dates under load",
+  (upgrade) =>
     Effect.gen(function*() {
+      const { current, old, version } = upgrade
       const cluster = yield* ShopCluster.make({ current, old }, { usesPeers: true })
       const { cli, deploy, failures, verify } = cluster
       const ids = (yield* statusOf(cluster)).members.map(({ id }) => id)
@@ -64,13 +83,13 @@ it.live(
         const { alarms, members } = yield* statusOf(cluster)
         assert.deepStrictEqual(alarms, [])
         assert.deepStrictEqual(
-          members.map(({ id, release }) => [id, release.startsWith(versions[latest])]),
+          members.map(({ id, release }) => [id, release.startsWith(version)]),
           ids.map((id) => [id, program === old])
         )
       }
       // Not every release adds a feature level.
-      if ((yield* statusOf(cluster)).featureLevel.current < FeatureLevel.newest) yield* finalize(cluster)
-      yield* addOffers(cluster)
+      if ((yield* statusOf(cluster)).featureLevel.current < FeatureLevel.newest) yield* finalize(cluster, upgrade)
+      yield* addOffers(cluster, upgrade)
       yield* verify
       assert.deepStrictEqual((yield* statusOf(cluster)).alarms, [])
       const compared = yield* cli("compare")
@@ -82,8 +101,8 @@ it.live(
 
 it.live(`a cron job skips no occurrence while members of ${versions[latest]} and this version share it`, () =>
   Effect.gen(function*() {
-    const cluster = yield* ShopCluster.make({ current, old }, { hasCron: true })
-    yield* cluster.deploy(current, [0, 1])
+    const cluster = yield* ShopCluster.make(fromLatest, { hasCron: true })
+    yield* cluster.deploy(fromLatest.current, [0, 1])
     const now = Date.now()
     const runs = yield* cluster.nodes[0]!.keys.pipe(
       Effect.map((keys) => keys.filter((key) => key.startsWith("cron/")).map((key) => Number(key.slice(5)))),

@@ -2,13 +2,16 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
-import { importProgram, partnersSince, releasesSince } from "../../../../../test/released/Release.ts"
+import { ifComplete } from "../../../../../test/fixtures/completeRun.ts"
+import { importProgram, partnersSince, type Release } from "../../../../../test/released/Release.ts"
 import { temporary } from "../../Directory.ts"
 import * as WorkCluster from "./WorkCluster.ts"
 import * as Current from "./WorkMember.ts"
 
+const load = (release: Release) => importProgram<typeof Current>(release, join(import.meta.dirname, "WorkMember.ts"))
+
 describe.each(partnersSince("0.6.0"))("beside %s", async (release) => {
-  const Released = await importProgram<typeof Current>(release, join(import.meta.dirname, "WorkMember.ts"))
+  const Released = await load(release)
 
   it.effect.each([0, 1])(
     "a job of the release is listed and retried with %i upgraded members",
@@ -30,8 +33,12 @@ describe.each(partnersSince("0.6.0"))("beside %s", async (release) => {
         assert.strictEqual(yield* Effect.timeout(Effect.provide(Released.take, n1.services), "1 second"), "hello")
       }))
   )
+})
 
-  it.effect.runIf(!releasesSince("0.9.0").includes(release))(
+describe.each([...ifComplete("8246e2f", "c3a3909"), "b34df1e"] as const)("before inspection: %s", async (release) => {
+  const Released = await load(release)
+
+  it.effect(
     "inspection skips a member that is too old, or says so",
     () =>
       WorkCluster.run(Effect.gen(function*() {
