@@ -163,8 +163,10 @@ describe.each(releasesSince("0.9.0"))("lots that %s wrote with dates, a migratio
     ({ hasCheckpoints, lots, name }) =>
       Effect.gen(function*() {
         const cwd = yield* copyOf(release, `dates-${name}`)
-        // Like a member of a cluster, the node must then migrate its snapshot and replay its log with `previousDue`.
-        if (!hasCheckpoints) { for (const file of globSync("data/raft/checkpoint-*", { cwd })) rmSync(join(cwd, file)) }
+        // The node must then migrate its snapshot and replay with `previousDue`. `alarms` names the checkpoint.
+        if (!hasCheckpoints) {
+          for (const file of globSync("data/raft/{checkpoint-*,alarms}", { cwd })) rmSync(join(cwd, file))
+        }
         const { after: stored }: Printed = JSON.parse(readFileSync(join(cwd, "printed.json"), "utf8"))
         assert.lengthOf(stored, lots)
 
