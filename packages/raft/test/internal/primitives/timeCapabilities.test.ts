@@ -1,5 +1,10 @@
 import { assert, it } from "@effect/vitest"
-import { type Choice, TimeCapabilities, type TimeUse } from "../../../src/internal/primitives/timeCapabilities.ts"
+import {
+  type Choice,
+  hasDates,
+  TimeCapabilities,
+  type TimeUse
+} from "../../../src/internal/primitives/timeCapabilities.ts"
 
 const times = new TimeCapabilities([
   { id: "A", kind: "cluster", canConvert: false, dueVersions: [1, 2] },
@@ -67,4 +72,15 @@ it("lets a node lack a version or a service, but not a service's due", () => {
   ])
   const capabilities = ["A+due", "A+date", "B+due@2", "C+due", "other"]
   assert.deepStrictEqual(capabilities.filter((each) => own.canLack(each)), ["A+date", "B+due@2", "C+due"])
+})
+
+it("finds the dates of any service, and ignores a service without times before it", () => {
+  assert.deepStrictEqual([enabled, ["A+cluster", "A+due"], []].map(hasDates), [true, false, false])
+  const own = new TimeCapabilities([
+    { id: "A", kind: undefined, canConvert: false, dueVersions: [] },
+    { id: "B", kind: "cluster", canConvert: false, dueVersions: [2] }
+  ])
+  assert.include(own.conflict(enabled), "B has run with")
+  assert.isFalse(own.missingVersion(enabled)?.isRollback)
+  assert.isTrue(own.missingVersion(["B+due@3"])?.isRollback)
 })

@@ -40,6 +40,7 @@ const machineOf = Effect.fnUntraced(function*(order: ReadonlyArray<string>, opti
   const agree = (capabilities: ReadonlyArray<string>) => Effect.suspend(() => machine.agree!(agreed = capabilities))
   return {
     typed,
+    abilities: machine.abilities,
     queryOf,
     agree,
     list: (deadlines: Record<string, number>) =>
@@ -117,8 +118,8 @@ describe.each(orders)("the services %s, %s and %s", (...order) => {
 
   it.effect("advertise their own kinds and versions", () =>
     Effect.gen(function*() {
-      const { typed } = yield* machineOf(order, { A: { time: "date" }, B: closingEarly(dates, 1), C: clusterTime })
-      const advertised = typed.abilities?.filter((each) => /\+(date|due|cluster)/.test(each)) ?? []
+      const { abilities } = yield* machineOf(order, { A: { time: "date" }, B: closingEarly(dates, 1), C: clusterTime })
+      const advertised = abilities?.filter((each) => /\+(date|due|cluster)/.test(each)) ?? []
       assert.sameMembers(advertised, ["A+date", "B+date", "B+due", "B+due@2", "C+due"])
     }))
 
