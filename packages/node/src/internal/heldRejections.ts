@@ -29,7 +29,7 @@ export class HeldRejections {
 
   /** Whether the handlers of delivered rejections are running. */
   get isDelivering(): boolean {
-    return this.isSettling || (this.delivery !== undefined && this.delivery.pollUnsafe() === undefined)
+    return this.delivery !== undefined && this.delivery.pollUnsafe() === undefined
   }
 
   deliver(): void {
@@ -39,13 +39,11 @@ export class HeldRejections {
     for (const reject of this.waiting.splice(0)) reject()
   }
 
-  /** Delivers all rejections, and waits for their handlers, which cannot change how the process ends. */
+  /** Delivers all rejections, and waits for their handlers. */
   readonly settle: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     if (this.errors.size === 0) return
-    const { exitCode } = process
     this.isSettling = true
     this.deliver()
     yield* Effect.sleep(handlerMillis)
-    process.exitCode = exitCode
   })
 }

@@ -130,7 +130,19 @@ class SignalShutdown {
   }
 
   private run(stages: Effect.Effect<void>, exit: () => void): void {
-    Effect.runFork(Effect.andThen(this.explainIfSlow(stages), this.rejections.settle)).addObserver(() => this.end(exit))
+    Effect.runFork(this.explainIfSlow(stages)).addObserver(() => this.settle(exit))
+  }
+
+  /** A rejection's handler may end the process early, but cannot change its status. No code may run past its exit. */
+  private settle(exit: () => void): void {
+    if (this.stage === "Ended") return
+    const { exitCode } = process
+    const finish = () => {
+      process.exitCode = exitCode
+      this.end(exit)
+    }
+    Reflect.set(process, "exit", finish)
+    Effect.runFork(this.rejections.settle).addObserver(finish)
   }
 
   /** The host drains its own requests. Next.js has no hook between that and its exit. */

@@ -176,18 +176,18 @@ describe("a pending call", () => {
     assert.deepStrictEqual(events, ["released"])
   })
 
-  it.each([false, true])("finishes its `finally`, although another one exits (in a host: %s)", async (isInHost) => {
+  it.each([false, true])("cannot run past an exit in its `catch` (in a host: %s)", async (isInHost) => {
     const { events, runtime, send, signals } = await start()
     RaftNode.disposeBeforeExit(runtime)
     if (isInHost) signals.on("SIGTERM", () => process.exit(0))
-    runtime.runPromise(Effect.never).catch(() => process.exit(1))
     runtime.runPromise(Effect.never).finally(async () => {
       await runtime.runPromise(Effect.void).catch(String)
       await Effect.runPromise(Effect.sleep(300))
       events.push("flushed")
-    }).catch(() => process.exit(1))
+    }).catch(() => [process.exit(1), events.push("too late")])
     await send("SIGTERM", 1100)
-    assert.deepStrictEqual(events, ["released", "flushed", ...isInHost ? ["exit 0"] : terminated])
+    // The fake process continues after its end.
+    assert.deepStrictEqual(events, ["released", "flushed", ...isInHost ? ["exit 0"] : terminated, "too late"])
   })
 
   it("in a loop that ignores every error delays the end by one second", async () => {
