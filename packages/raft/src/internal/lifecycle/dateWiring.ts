@@ -15,11 +15,18 @@ export interface Options extends Pick<DateOptions, "current" | "limits" | "notes
 export const make = Effect.fnUntraced(function*(options: Options) {
   const [clock, machine] = [yield* Clock.Clock, yield* StateMachine]
   const run = Effect.runSyncWith(yield* Effect.context<never>())
-  const calendar = typedMachine.find(machine)?.calendar
+  const typed = typedMachine.find(machine)
+  const calendar = typed?.calendar
   const warn = (message: string) => run(Effect.logWarning(message))
   const dates = new ClusterDate({ ...options, clock, hostsDates: calendar !== undefined, warn })
   if (calendar === undefined) return { dates, admitReads: undefined, maxSleep: undefined }
-  const due = () => machine.due?.(options.sessionTable.agreed) ?? Number.POSITIVE_INFINITY
+  const due = () => {
+    const { agreed, now } = options.sessionTable
+    const earliest = machine.due?.(agreed) ?? Number.POSITIVE_INFINITY
+    if (earliest > now || typed === undefined) return earliest
+    // A stuck deadline must neither stop the date of queries, nor hide the deadlines of the other services.
+    return Math.min(...typed.deadlines.map(({ nextUsefulCall }) => nextUsefulCall))
+  }
   const queryDate = new QueryDate({ ...options, clock, dates, due, serviceOf: calendar.serviceOf })
   calendar.source = queryDate
   return { dates, admitReads: queryDate.admitReads, maxSleep: yield* maxSleep }

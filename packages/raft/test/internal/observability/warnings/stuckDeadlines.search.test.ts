@@ -75,6 +75,13 @@ scenario(
   }
 )
 
+scenario("the date of queries advances between the retries", { release: onBad(fail) }, function*(n1, n2) {
+  yield* Effect.all([n1.list(100), Effect.sleep(2000)])
+  for (const node of [n1, n2, n1, n2]) {
+    assert.closeTo((yield* Effect.delay(node.get, 300)).now, yield* today, 100)
+  }
+})
+
 const keepingFirst = releaseOf({
   onDue: (state, now) => ({ ...state, open: state.open.filter((until, i) => i === 0 || until > now) })
 })
