@@ -53,7 +53,7 @@ export const datedServices: ReadonlyArray<Row> = [
   {
     name: "every-change-stream-has-dates",
     file: "raft/localClient.ts",
-    find: "isDated ? event.date : undefined",
+    find: "isDated && kindIn(event.agreed ?? [], id) !== \"cluster\" ? event.date : undefined",
     replace: "event.date",
     removes: "reports changes in the time of their service",
     test: "packages/raft/test/internal/service/datedServices.cluster.test.ts"

@@ -43,9 +43,9 @@ export const pick = (commands: PackedCommands, offsets: ReadonlyArray<number>): 
 /** Removes the commands of parts from a batch, so that they take no capacity in the change buffer. */
 export const only = (batch: AppliedEntries): AppliedEntries => {
   if (areAllTyped(batch.commands)) return batch
-  const { date, due, first, last, runs } = batch
+  const { agreed, date, due, first, last, runs } = batch
   const offsets = offsetsIn(batch.commands)
   const commands = pick(batch.commands, offsets)
   const replies = offsets.map((i) => batch.replies[i])
-  return { first, last, runs, date, due, commands, replies, bytes: commands.bytes.length }
+  return { first, last, runs, date, agreed, due, commands, replies, bytes: commands.bytes.length }
 }

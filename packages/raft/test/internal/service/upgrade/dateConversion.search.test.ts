@@ -1,5 +1,6 @@
 import { assert, describe } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Stream } from "effect"
+import { Replicated } from "effect-raft"
 import {
   Auctions,
   dated,
@@ -116,6 +117,16 @@ scenario("a move rolls back until the last member has it", { release: timed }, f
   yield* Effect.all([roll([n1, n2], moving), n1.lead, n1.stamp, n1.snapshot])
   assert.deepStrictEqual(yield* roll([n1, n2], timed), [false, false])
   assert.deepInclude(yield* n1.get, { open: [until] })
+})
+
+scenario("a change has the time that its handler got", { release: timed }, function*(n1, n2, n3) {
+  yield* Effect.all([n1.stamp, roll([n1, n2], moving), n1.lead, Effect.sleep(1500), n1.stamp, roll([n3], moving)])
+  const { stamps } = yield* n1.stamp
+  const stream = Replicated.changes(Auctions, { after: { origin: 0, term: 0, index: 0 } })
+  for (const change of yield* n1.run(Stream.runCollect(Stream.take(stream, stamps.length)))) {
+    assert(change._tag === "Applied" && change.tag === "Stamp")
+    assert.strictEqual(change.now, change.reply.now)
+  }
 })
 
 scenario("a move keeps the dates that callers have stored", { nodes: 1, release: timed }, function*(n1) {
