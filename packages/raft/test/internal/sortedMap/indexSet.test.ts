@@ -119,8 +119,8 @@ it("editing rows that have the same deadline counts as progress", () => {
 it("an edit frees its old unique key, and is indexed even if the write conflicts", () => {
   const rows = checked(filled())
   get(rows, 1).owner.name = "ann"
-  assert.deepStrictEqual(Table.trySet(rows, 1, rowOf(2)), Result.fail({ index: "byName", key: 2 }))
-  assert.deepStrictEqual(Table.trySet(rows, 99, get(rows, 1)), Result.fail({ index: "byName", key: 1 }))
+  assert.deepStrictEqual<unknown>(Table.trySet(rows, 1, rowOf(2)), Result.fail({ index: "byName", key: 2 }))
+  assert.deepStrictEqual<unknown>(Table.trySet(rows, 99, get(rows, 1)), Result.fail({ index: "byName", key: 1 }))
   checked(set(rows, 99, rowOf(1)))
 })
 

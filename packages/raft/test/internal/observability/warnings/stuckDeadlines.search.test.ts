@@ -13,7 +13,9 @@ import {
   today
 } from "../../../fixtures/DatedCluster.ts"
 
-const releaseOf = (edits: Partial<typeof expiry>) =>
+type OnDue = (state: State, now: number) => State
+
+const releaseOf = (edits: { due?: typeof expiry.due; onDue?: OnDue }) =>
   Auctions.toLayer(initial, handlers, { time: "date", ...expiry, ...edits })
 
 const alarmsOf = (node: Node) =>
@@ -36,7 +38,7 @@ const fail = ({ open }: State): never => {
   throw new Error(`${open.length} bad rows`)
 }
 
-const onBad = (bug: typeof expiry.onDue) =>
+const onBad = (bug: OnDue) =>
   releaseOf({ onDue: (state, now) => (isBad(state) ? bug : expiry.onDue)(state, now) })
 
 const bugs = {
