@@ -1,0 +1,83 @@
+/** Runs a `Replicated.migrateFrom`, which converts a whole older state to the current one. */
+import * as Equal from "effect/Equal"
+import type * as Schema from "effect/Schema"
+import { messageOf } from "../../primitives/defects.ts"
+import { type Codecs, Unsupported } from "../codec/codecs.ts"
+import { losses, Rejection } from "../determinism/stateRule.ts"
+import { isExhaustion } from "../resourceErrors.ts"
+import * as ChunkPlan from "../snapshot/chunkPlan.ts"
+import type { JsonScanner, Reading } from "../snapshot/jsonScanner.ts"
+import * as StreamingDecoder from "../snapshot/streamingDecoder.ts"
+import * as NewFields from "./newFields.ts"
+
+/** An older version of the state, and its migration to the current version. */
+export interface Migration {
+  readonly schema: Schema.Codec<unknown, unknown>
+  readonly migrate: (state: unknown) => unknown
+}
+
+interface Service {
+  readonly codecs: Pick<Codecs, "planFor" | "rules">
+}
+
+/** A migration only warns about these losses, because the migrations of released programs may have them. */
+const tolerated = losses.filter((loss) => loss !== "unionField" && loss !== "encodedTag")
+
+const migrate = (
+  codecs: Service["codecs"],
+  earlier: Migration,
+  version: number,
+  state: unknown,
+  source: JsonScanner
+): unknown => {
+  const what = `the migration for state version ${version} in \`migrations\``
+  try {
+    const migrated = earlier.migrate(state)
+    try {
+      return codecs.rules.normalized(undefined, migrated, { invalid: undefined })
+    } catch (error) {
+      if (!Rejection.is(error)) throw error
+      source.loss ??= `in the result of ${what}, ${error.message}`
+    }
+    return codecs.rules.normalized(undefined, migrated, { invalid: undefined, tolerated })
+  } catch (cause) {
+    if (Rejection.is(cause)) {
+      throw new Unsupported(`${what} returned an invalid state: ${cause.message}. Fix it in a new version`)
+    }
+    if (cause instanceof Unsupported || isExhaustion(cause)) throw cause
+    throw new Unsupported(`${what} threw: ${messageOf(cause)}. Fix it in a new version`, { cause })
+  }
+}
+
+/**
+ * Reads and migrates an older version of the state. A snapshot may predate a field of that version, whose initial value
+ * this node does not know. Today's initial value stands in for it, provided that the migration leaves the field as it
+ * is.
+ */
+export function* readEarlier(
+  { codecs }: Service,
+  earlier: Migration,
+  version: number,
+  initial: unknown,
+  source: JsonScanner
+): Reading<unknown> {
+  let missing: ReadonlyArray<string> = []
+  const predates = () =>
+    new Unsupported(
+      `it lacks ${missing.join(", ")}, which the migration for state version ${version} needs. In the schema of that ` +
+        "migration, give each of these fields its former initial value with `Schema.withDecodingDefaultKey`"
+    )
+  let state: unknown
+  try {
+    state = yield* StreamingDecoder.read(ChunkPlan.make(earlier.schema.ast, "checked"), source, (stored) => {
+      missing = NewFields.missingIn(earlier.schema, stored)
+      return NewFields.initialOf(codecs.planFor("unchecked"), initial, missing)
+    })
+  } catch (error) {
+    throw missing.length === 0 || isExhaustion(error) ? error : predates()
+  }
+  const migrated = migrate(codecs, earlier, version, state, source)
+  const isKept = (name: string) => Equal.equals(Reflect.get(Object(state), name), Reflect.get(Object(migrated), name))
+  if (!missing.every(isKept)) throw predates()
+  return migrated
+}
