@@ -37,7 +37,7 @@ class House extends Schema.Class<House>("House")({ lots: Lots }) {}
 export interface Printed {
   readonly before: ReadonlyArray<Pick<Lot, "term" | "closed">>
   readonly after: Printed["before"]
-  readonly alarms: ReadonlyArray<unknown>
+  readonly alarms: ReadonlyArray<unknown> | undefined
 }
 
 const programOf = <A>(state: Schema.Codec<A, unknown>, make: (lots: Lots) => A, lotsOf: (state: A) => Lots) => {
