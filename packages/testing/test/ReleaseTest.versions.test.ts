@@ -19,7 +19,11 @@ interface Edit {
   readonly payload?: Codec
   readonly success?: Codec
   readonly handler?: Handler
-  readonly previous?: Handler | { readonly payload: Codec; readonly handler: Handler }
+  readonly previous?: Handler | { readonly payload: Codec; readonly handler: Handler } | {
+    readonly version: number
+    readonly payload?: Codec
+    readonly handler: Handler
+  }
 }
 
 const shop = (
@@ -33,6 +37,7 @@ const shop = (
 
 const options = { rounds: 1 }
 const declared = { version: 2, handler: charge(2, { fee: 2 }) }
+const fixed = { ...declared, version: 3, previous: { version: 1, handler: charge(1) } }
 const [declare, keep] = ["edited Charge, declare the edit with `version: 2`", "`previous` entry of Charge must"]
 const Tipped = Struct({ ...Euro.fields, tip: Int })
 
@@ -45,7 +50,8 @@ it.effect.each<[string, Edit, string]>([
   ["a previous handler with another reply", { ...declared, previous: charge(1, { fee: 2 }) }, keep],
   ["a previous handler with a new required field", { ...declared, payload: Tipped, previous: charge(1) }, keep],
   ["a previous handler with a new value", { ...declared, payload: Any, previous: charge(1) }, keep],
-  ["a skipped version", { version: 3, previous: charge(1) }, "version 1 is deployed"]
+  ["a skipped version", { version: 3, previous: charge(1) }, "Pass `{ version: 1, handler }`"],
+  ["a named version with another state", { version: 3, previous: { version: 1, handler: charge(2) } }, keep]
 ])(
   "reports %s",
   ([, edit, remedy]) =>
@@ -72,12 +78,25 @@ it.effect.each<[string, Edit]>([
   ["a new version", declared],
   ["a new version with another payload", { ...declared, payload: Tipped }],
   ["a previous handler", { ...declared, previous: charge(1) }],
-  ["a previous payload", { ...declared, payload: Any, previous: { payload: Euro, handler: charge(1) } }]
+  ["a previous payload", { ...declared, payload: Any, previous: { payload: Euro, handler: charge(1) } }],
+  ["the fix after a rollback", fixed],
+  ["that fix with another payload", { ...fixed, payload: Any, previous: { ...fixed.previous, payload: Euro } }]
 ])("accepts %s, and its rollback", ([, edit]) =>
   Effect.gen(function*() {
     yield* ReleaseTest.check(shop({}), shop(edit), options)
     assert.deepStrictEqual(yield* ReleaseTest.rollback(shop({}), shop(edit), options), { isPossible: true })
   }))
+
+it.effect("reports a previous version that the deployed code no longer has", () =>
+  Effect.map(
+    Effect.exit(ReleaseTest.check(shop(declared), shop(fixed), options)),
+    (exit) => assert.match(String(exit), /is version 1, but version 2 is deployed.*`{ version: 2, handler }`/)
+  ))
+
+it.effect.each<[string, Edit]>([
+  ["the faulty version, which has the same previous one", { ...declared, previous: charge(1) }],
+  ["the same version", { ...declared, version: 3 }]
+])("accepts a named version after %s", ([, deployed]) => ReleaseTest.check(shop(deployed), shop(fixed), options))
 
 it.effect("accepts the removal of the previous handler, with payloads by tag", () =>
   Effect.gen(function*() {

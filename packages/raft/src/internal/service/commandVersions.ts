@@ -7,15 +7,9 @@
  */
 import * as PayloadEncoder from "./codec/payloadEncoder.ts"
 import * as StrictDecoder from "./codec/strictDecoder.ts"
-import { nameOf, splitName } from "./codec/versionedNames.ts"
+import { nameOf } from "./codec/versionedNames.ts"
 import type { Described, Operation } from "./registry.ts"
 import { tryOr } from "./resourceErrors.ts"
-
-/** Maps `Charge@3` to `Charge@2`, and `Charge@2` to `Charge`. */
-export const previousNameOf = (name: string): string => {
-  const [tag, version] = splitName(name)
-  return nameOf(tag, version - 1)
-}
 
 /** Keys the commands of a definition by their names in the log. Throws if a version is invalid. */
 export const commandsOf = (
@@ -53,15 +47,40 @@ export const callable = (operations: Described["commands"]): ReadonlyArray<Calla
 export const tagOf = ({ commands }: Pick<Described, "commands">, name: string): string => commands[name]?.tag ?? name
 
 /** An entry of the `previous` option of `toLayer`. */
-type Previous = ((...args: never) => unknown) | { readonly payload: Operation["payload"]; readonly handler: unknown }
+type Previous = ((...args: never) => unknown) | PreviousFields
+
+interface PreviousFields {
+  readonly version?: number | undefined
+  readonly payload?: Operation["payload"] | undefined
+  readonly handler: unknown
+}
+
+/** Fills in the defaults of an entry. Throws if it is invalid. `command` names the command in messages. */
+const resolvePrevious = (command: string, current: Operation, given: Previous) => {
+  const newest = current.version ?? 1
+  const fields: PreviousFields = typeof given === "function" ? { handler: given } : given
+  const { handler, payload = current.payload, version = newest - 1 } = fields
+  if (!Number.isInteger(version) || version < 1 || version >= newest) {
+    throw new TypeError(
+      `the \`previous\` version of ${command} must be a positive integer below ${newest}, but is ${version}. ` +
+        "Name the version that is deployed"
+    )
+  }
+  if (typeof handler !== "function") throw new TypeError(`the \`previous\` entry of ${command} needs a \`handler\``)
+  return { handler, payload, version }
+}
 
 /** Converts JSON between two payload schemas that decode to the same type. */
-const conversionsOf = (current: Operation["payload"], previous: Operation["payload"]): Partial<Operation> => {
-  if (current === previous) return { downgrade: (json) => json }
+const conversionsOf = (
+  current: Operation["payload"],
+  previous: Operation["payload"],
+  version: number
+): Pick<Operation, "downgrade" | "upgrade"> => {
+  if (current === previous) return { downgrade: { version, convert: (json) => json } }
   const [encode, encodePrevious] = [PayloadEncoder.make(current).encode, PayloadEncoder.make(previous).encode]
   const [decode, decodePrevious] = [StrictDecoder.decoder(current), StrictDecoder.decoder(previous)]
   return {
-    downgrade: (json) => encodePrevious(decode(json)),
+    downgrade: { version, convert: (json) => encodePrevious(decode(json)) },
     upgrade: (json) => {
       try {
         decode(json)
@@ -105,12 +124,12 @@ export const hosted = (
           "Set `version: 2` in its `Replicated.command`, or remove it from `previous`"
       )
     }
-    const { handler, payload } = typeof given === "function" ? { handler: given, payload: operation.payload } : given
-    handlers.set(previousNameOf(name), handler)
+    const { handler, payload, version } = resolvePrevious(`${described.id}.${tag}`, operation, given)
+    handlers.set(nameOf(tag, version), handler)
     commands = {
       ...commands,
-      [name]: { ...operation, ...conversionsOf(operation.payload, payload) },
-      [previousNameOf(name)]: { ...operation, payload, version: splitName(name)[1] - 1, isPrevious: true }
+      [name]: { ...operation, ...conversionsOf(operation.payload, payload, version) },
+      [nameOf(tag, version)]: { ...operation, payload, version, isPrevious: true }
     }
   }
   return { commands, handlers: Object.fromEntries(handlers) }

@@ -28,6 +28,12 @@ const versionOf = (version: number) => Replicated.Service<First>()("app/Shop", d
 const edited = (version: number) =>
   versionOf(version).toLayer(0, { Charge: withFee(version), Total }, { previous: { Charge: withFee(version - 1) } })
 const second = edited(2)
+const thirdAfter = (version: number) =>
+  versionOf(3).toLayer(
+    0,
+    { Charge: withFee(3), Total },
+    { previous: { Charge: { version, handler: withFee(version) } } }
+  )
 
 type Version = (options: Raft.Options) => ReturnType<typeof first>
 
@@ -84,6 +90,14 @@ describe("a version", () => {
 
   it("is required for a previous handler", () => {
     assert.throws(() => edited(1), "`previous` lists app/Shop.Charge")
+  })
+
+  it.each([0, -1, 1.5, 3, 4, Number.NaN])("before version 3 cannot be %d", (version) => {
+    assert.throws(
+      () => thirdAfter(version),
+      TypeError,
+      `app/Shop.Charge must be a positive integer below 3, but is ${version}`
+    )
   })
 
   it.effect("makes the command Busy during a rollout without the previous handler", () =>
@@ -184,6 +198,32 @@ describe("the previous handler", () => {
       assert.include((yield* Context.get(on("n1"), Raft.Raft).explain()).blocked ?? "", "app/Shop")
     })))
 
+  it.effect.each(
+    [
+      ["after a rollback", beforeLocks, true],
+      ["after a rollback, in a service with a prefix", afterLocks, true],
+      ["without a rollback", withPart, false]
+    ] as const
+  )(
+    "serves all callers while version 3 replaces a faulty version 2 %s",
+    ([, wrap, isRolledBack]) =>
+      run(Effect.gen(function*() {
+        const { deploy, fees, lead, remote, stop } = yield* rollOut(wrap)
+        if (isRolledBack) yield* deploy(wrap(first), ...TypedCluster.ids)
+        for (const id of TypedCluster.ids) {
+          yield* deploy(wrap(thirdAfter(1)), id)
+          for (const leader of ["n1", "n3"]) {
+            yield* lead(leader)
+            assert.strictEqual(yield* fees(), id === "n3" ? "3" : "1", `after ${id}, with the leader ${leader}`)
+          }
+        }
+        // The end of the rollout causes a snapshot, so no member needs the earlier handlers again.
+        yield* Effect.andThen(Effect.sleep(2000), Effect.forEach(TypedCluster.ids, stop))
+        yield* deploy(wrap(versionOf(3).toLayer(0, { Charge: withFee(3), Total })), ...TypedCluster.ids)
+        assert.strictEqual(yield* remote.Total(), 12 + 8 * (1 + 1 + 3))
+      }))
+  )
+
   it.effect("lets a member join after a version was rolled back and reused", () =>
     run(Effect.gen(function*() {
       const { deploy, lead, on } = yield* rollOut()
@@ -223,46 +263,50 @@ describe("the previous handler", () => {
       assert.deepStrictEqual(yield* Fiber.join(changes), ["Charge 1", "Charge 2", "Charge 3"])
     })))
 
-  it.effect("converts a changed payload, and callers see only the new one", () =>
-    run(Effect.gen(function*() {
-      const Cents = Struct({ cents: Int })
-      const InCents = Replicated.Service<First>()("app/Shop", definitionOf(2, Cents))
-      const payload = Euros.pipe(Schema.decodeTo(
-        Cents,
-        SchemaTransformation.transform({
-          decode: ({ euros }) => ({ cents: 100 * euros }),
-          encode: ({ cents }) => ({ euros: cents / 100 })
-        })
-      ))
-      const next = InCents.toLayer(
-        0,
-        { Charge: (total, { cents }) => [total + cents, 2], Total },
-        { previous: { Charge: { payload, handler: (total, { cents }) => withFee(1)(total, { euros: cents / 100 }) } } }
-      )
-      const { deploy, lead, on, remote } = yield* setUp(first)
-      yield* deploy(next, "n1")
-      yield* lead("n1")
-      const changes = yield* Replicated.changes(InCents).pipe(
-        Stream.map((change) => change._tag === "Applied" ? `${change.tag} ${change.payload.cents}` : change._tag),
-        Stream.take(3),
-        Stream.runCollect,
-        Effect.provide(on("n1")),
-        Effect.forkChild
-      )
-      yield* Effect.sleep(100)
-      const shop = Context.get(on("n1"), InCents)
-      assert.strictEqual((yield* Effect.flip(shop.Charge({ cents: 150 })))._tag, "Busy")
-      assert.deepStrictEqual([yield* shop.Charge({ cents: 100 }), yield* remote.Charge({ euros: 2 })], [1, 1])
-      yield* deploy(next, "n2", "n3")
-      assert.strictEqual(yield* remote.Charge({ euros: 3 }), 2)
-      assert.deepStrictEqual(yield* Fiber.join(changes), ["Charge 100", "Charge 200", "Charge 300"])
-      assert.strictEqual(yield* remote.Total(), 305)
+  it.effect.each([2, 3])(
+    "converts a changed payload, and callers see only that of version %d",
+    (version) =>
+      run(Effect.gen(function*() {
+        const Cents = Struct({ cents: Int })
+        const InCents = Replicated.Service<First>()("app/Shop", definitionOf(version, Cents))
+        const payload = Euros.pipe(Schema.decodeTo(
+          Cents,
+          SchemaTransformation.transform({
+            decode: ({ euros }) => ({ cents: 100 * euros }),
+            encode: ({ cents }) => ({ euros: cents / 100 })
+          })
+        ))
+        const handler = (total: number, { cents }: typeof Cents.Type) => withFee(1)(total, { euros: cents / 100 })
+        const next = InCents.toLayer(
+          0,
+          { Charge: (total, { cents }) => [total + cents, 2], Total },
+          { previous: { Charge: version === 2 ? { payload, handler } : { version: 1, payload, handler } } }
+        )
+        const { deploy, lead, on, remote } = yield* setUp(first)
+        yield* deploy(next, "n1")
+        yield* lead("n1")
+        const changes = yield* Replicated.changes(InCents).pipe(
+          Stream.map((change) => change._tag === "Applied" ? `${change.tag} ${change.payload.cents}` : change._tag),
+          Stream.take(3),
+          Stream.runCollect,
+          Effect.provide(on("n1")),
+          Effect.forkChild
+        )
+        yield* Effect.sleep(100)
+        const shop = Context.get(on("n1"), InCents)
+        assert.strictEqual((yield* Effect.flip(shop.Charge({ cents: 150 })))._tag, "Busy")
+        assert.deepStrictEqual([yield* shop.Charge({ cents: 100 }), yield* remote.Charge({ euros: 2 })], [1, 1])
+        yield* deploy(next, "n2", "n3")
+        assert.strictEqual(yield* remote.Charge({ euros: 3 }), 2)
+        assert.deepStrictEqual(yield* Fiber.join(changes), ["Charge 100", "Charge 200", "Charge 300"])
+        assert.strictEqual(yield* remote.Total(), 305)
 
-      const uses: Array<unknown> = []
-      const request = { do: [["app/Shop", "Charge", { euros: 4 }]], key: "0102030405060708", first: 1, wait: 100 }
-      const allows = ({ name, payload }: Replicated.Use) => (uses.push(name, payload), false)
-      const answer = yield* Effect.provide(Replicated.handleRequest(JSON.stringify(request), { allows }), on("n1"))
-      assert.include(answer, "may not use app/Shop.Charge\"")
-      assert.deepStrictEqual(uses, ["app/Shop.Charge", { cents: 400 }])
-    })))
+        const uses: Array<unknown> = []
+        const request = { do: [["app/Shop", "Charge", { euros: 4 }]], key: "0102030405060708", first: 1, wait: 100 }
+        const allows = ({ name, payload }: Replicated.Use) => (uses.push(name, payload), false)
+        const answer = yield* Effect.provide(Replicated.handleRequest(JSON.stringify(request), { allows }), on("n1"))
+        assert.include(answer, "may not use app/Shop.Charge\"")
+        assert.deepStrictEqual(uses, ["app/Shop.Charge", { cents: 400 }])
+      }))
+  )
 })

@@ -14,19 +14,25 @@ export const remedyFor = (after: Description, name: string): string => {
   const tag = tagOf(after, name)
   return isPrevious(after, name)
     ? `The \`previous\` entry of ${tag} must have the payload and the behaviour of the deployed version.`
-    : `If you edited ${tag}, declare the edit with \`version: ${versionOf(after, name) + 1}\` in Replicated.command.`
+    : `If you edited ${tag}, declare the edit with \`version: ${versionOf(after, name) + 1}\` in Replicated.command. ` +
+      "Skip any version that you have rolled back."
 }
 
-/** Reports a `previous` handler that is useless, because `after` skips a version. */
+/** The version of a command that callers submit, if the command exists. */
+const newestOf = (description: Description, tag: string): number | undefined =>
+  Object.keys(description.payloads).filter((name) => tagOf(description, name) === tag && !isPrevious(description, name))
+    .map((name) => versionOf(description, name))[0]
+
+/** Reports a raised version whose `previous` handler is useless, because the deployed code lacks that version too. */
 export const skipped = (before: Description, after: Description): string | undefined => {
-  for (const name of Object.keys(after.payloads).filter((each) => isPrevious(after, each))) {
+  for (const name of Object.keys(after.payloads)) {
+    if (!isPrevious(after, name) || Object.hasOwn(before.payloads, name)) continue
     const tag = tagOf(after, name)
-    const deployed = Object.keys(before.payloads).find((each) =>
-      tagOf(before, each) === tag && !isPrevious(before, each)
-    )
-    if (deployed === undefined || versionOf(before, deployed) >= versionOf(after, name)) continue
-    return `the \`previous\` entry of ${tag} is version ${versionOf(after, name)}, but version ` +
-      `${versionOf(before, deployed)} is deployed, so callers get Busy during the rollout. Raise \`version\` by one`
+    const [deployed, next] = [newestOf(before, tag), newestOf(after, tag)]
+    if (deployed === undefined || next === undefined || deployed >= next) continue
+    return `the \`previous\` entry of ${tag} is version ${versionOf(after, name)}, but version ${deployed} is ` +
+      `deployed, so callers get Busy during the rollout. Pass \`{ version: ${deployed}, handler }\` as that entry, ` +
+      "with the deployed handler"
   }
   return undefined
 }

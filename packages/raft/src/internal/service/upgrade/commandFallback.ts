@@ -3,12 +3,14 @@ import type { Index } from "../../../engine/data/LogPosition.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { CommandCheck } from "../../../StateMachine.ts"
 import { parse } from "../codec/codecs.ts"
-import { previousNameOf } from "../commandVersions.ts"
+import { nameOf, splitName } from "../codec/versionedNames.ts"
 import type { Operation } from "../registry.ts"
 
 export interface Options {
   readonly commands: ReadonlyMap<string, Pick<Operation, "downgrade">>
 }
+
+const withVersion = (name: string, version: number): string => nameOf(splitName(name)[0], version)
 
 const isNeeded = (commands: Options["commands"]): boolean =>
   [...commands.values()].some(({ downgrade }) => downgrade !== undefined)
@@ -24,7 +26,7 @@ export const make = (
       const [name, json] = parse(typeof command === "string" ? command : Text.decode(command))
       const downgrade = commands.get(name)?.downgrade
       if (downgrade === undefined || !isMissing(name)) return undefined
-      const previous = JSON.stringify([previousNameOf(name), downgrade(json)])
+      const previous = JSON.stringify([withVersion(name, downgrade.version), downgrade.convert(json)])
       return obstacle(previous) === undefined ? Text.encode(previous) : undefined
     } catch {
       // The command is malformed, or the previous version cannot express its payload. `obstacle` decides.
@@ -39,7 +41,9 @@ export const make = (
 export const trackRollouts = (commands: Options["commands"]) => {
   if (!isNeeded(commands)) return undefined
   const successors = new Map(
-    [...commands].filter(([, { downgrade }]) => downgrade !== undefined).map(([name]) => [previousNameOf(name), name])
+    [...commands].flatMap(([name, { downgrade }]) =>
+      downgrade === undefined ? [] : [[withVersion(name, downgrade.version), name] as const]
+    )
   )
   const lastFallbacks = new Map<string, Index>()
   return (name: string, index: Index): Index | undefined => {
