@@ -3,8 +3,8 @@
  * `StoredDates.ts DEPLOY [past] [snapshot] [killed]`. It adds some lots, and prints all lots before and after that. It
  * runs on 0.9.0 and later.
  *
- * The state of deploy 1 is a `Table`. Deploy 2 migrates it to a class, whose instances share their rows. Deploy 3 raises
- * the `dueVersion`.
+ * The state of deploy 1 is a `Table`. Deploy 2 migrates it to a class, whose instances share their rows. Deploy 3
+ * raises the `dueVersion`.
  */
 import { RaftNode } from "@effect-raft/node"
 import { DateTime, Effect, Layer, Logger, Schedule, Schema } from "effect"
