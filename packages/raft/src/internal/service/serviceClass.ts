@@ -96,8 +96,8 @@ export interface LayerOptions<State> {
    */
   readonly toDates?: ((state: State, toDate: (clusterTime: number) => number) => State) | undefined
   /**
-   * Migrations from every older state schema, oldest first. Append one in each version that changes the schema, unless
-   * it only adds top-level fields. A stored state takes those from the initial state.
+   * The changes of the state schema, oldest first: steps of `Migration`, or `migrateFrom`. Append one for each change,
+   * except for a new top-level field, which a stored state takes from the initial state.
    */
   readonly migrations?: ReadonlyArray<EarlierState<State>> | undefined
   /** @deprecated Use `migrations`. */

@@ -1,0 +1,96 @@
+/**
+ * Steps for the `migrations` option of `toLayer`. A step changes one field of a stored state, and declares only what it
+ * reads. Steps run in order whenever a node loads an older state, so append new ones, and never edit a deployed one.
+ *
+ * A path lists stored field names. It passes through tables, maps, sets, arrays, classes, options and nulls by itself.
+ * `*` stands for every value of a record, `activity:Sold` for the variant with that `_tag`, and `activity:kind=sold`
+ * for a variant with another tag field. In a name, a backslash escapes `.`, `:`, `*`, `=` and itself.
+ *
+ * **Example** (Three deploys)
+ *
+ * ```ts
+ * migrations: [
+ *   Migration.rename("listings.name", "title"),
+ *   Migration.set("listings.slug", Schema.String, { row: { title: Schema.String } }, (row) => row.title.toLowerCase()),
+ *   Migration.remove("listings.views")
+ * ]
+ * ```
+ *
+ * @since 0.10.0
+ */
+import * as Schema from "effect/Schema"
+import { type Codec, type Fields, type Step, targetOf } from "./internal/service/migration/step.ts"
+import type { EarlierState } from "./internal/service/serviceClass.ts"
+
+/**
+ * One entry of `migrations`, and thus one version of the state. It fits the list of any service, and only a node runs
+ * it.
+ *
+ * @category models
+ * @since 0.10.0
+ */
+export interface Migration extends EarlierState<never> {
+  /** The steps in their order. Their form is private. */
+  readonly steps: ReadonlyArray<Step>
+}
+
+const migrate = (): never => {
+  throw new TypeError("the steps of Migration run only inside a node of effect-raft 0.10.0 or later")
+}
+
+const make = (...steps: ReadonlyArray<Step>): Migration => ({ steps, schema: Schema.Unknown, migrate })
+
+/**
+ * Gives the last field of the path the name `to`. It fails for a row that has both fields.
+ *
+ * @category constructors
+ * @since 0.10.0
+ */
+export const rename = (path: string, to: string): Migration => make({ _tag: "rename", ...targetOf(path), to })
+
+/**
+ * Removes the last field of the path, and discards its values.
+ *
+ * @category constructors
+ * @since 0.10.0
+ */
+export const remove = (path: string): Migration => make({ _tag: "remove", ...targetOf(path) })
+
+/**
+ * Adds or replaces the last field of the path, with the value that the new handlers would have stored.
+ *
+ * `reads.row` declares the fields beside it that `compute` reads, and `reads.state` the top-level fields, both as they
+ * are stored before this step. A table there needs only the row fields and indexes that `compute` uses.
+ *
+ * @category constructors
+ * @since 0.10.0
+ */
+export const set = <S extends Codec, const Row extends Fields = {}, const State extends Fields = {}>(
+  path: string,
+  schema: S,
+  reads: { readonly row?: Row; readonly state?: State },
+  compute: (row: Schema.Struct.Type<Row>, state: Schema.Struct.Type<State>) => S["Type"]
+): Migration =>
+  make({ _tag: "set", ...targetOf(path), schema, row: reads.row ?? {}, state: reads.state ?? {}, compute })
+
+/**
+ * Converts the whole state. Unlike `Replicated.migrateFrom`, it declares the schema of its result, so later steps apply
+ * to that result. It can therefore replace a deployed `migrateFrom`, with the same function.
+ *
+ * @category constructors
+ * @since 0.10.0
+ */
+export const convert = <From extends Codec, To extends Codec>(
+  from: From,
+  to: To,
+  compute: (state: From["Type"]) => To["Type"]
+): Migration => make({ _tag: "convert", from, to, compute })
+
+/**
+ * Joins steps into one version of the state, so that they can replace a deployed `Replicated.migrateFrom`.
+ *
+ * @category combinators
+ * @since 0.10.0
+ */
+export const all = (migrations: ReadonlyArray<Migration>): Migration =>
+  make(...migrations.flatMap(({ steps }) => steps))
