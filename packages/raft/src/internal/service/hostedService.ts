@@ -1,4 +1,5 @@
 /** What `toLayer` passes to the node that hosts a service. */
+import type { Entry } from "./migration/step.ts"
 import type { Described } from "./registry.ts"
 import type { StateCodec } from "./upgrade/stateMigrations.ts"
 
@@ -15,6 +16,7 @@ export interface HostedService extends TimeEdits {
   readonly initial: unknown
   readonly handlers: object
   readonly snapshots: StateCodec
+  readonly migrations?: ReadonlyArray<Entry>
   /** See `Replicated.LayerOptions`. */
   readonly time?: "cluster" | "date" | undefined
   readonly due: ((state: unknown) => number) | undefined

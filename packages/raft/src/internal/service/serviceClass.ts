@@ -10,6 +10,7 @@ import type { Transport, TransportError } from "../../Transport.ts"
 import type { TimeCapabilities } from "../primitives/timeCapabilities.ts"
 import type { PayloadInput } from "./defaults/payloadInput.ts"
 import type { Client, Codec, Command, Definition, Functions, PreviousHandlers, Query } from "./serviceDefinition.ts"
+import type { DescribedMigration } from "./upgrade/describedMigrations.ts"
 
 /**
  * A state migration: the state schema of an older version of the service, and the function that converts such a state
@@ -130,7 +131,12 @@ export interface Description {
   /** Creates a new state machine, as each node does. */
   readonly machine: Effect.Effect<StateMachine.StateMachine["Service"]>
   /** The typed services: the running ones in their order, then the retired ones. */
-  readonly services?: ReadonlyArray<{ readonly id: string; readonly isRetired: boolean }>
+  readonly services?: ReadonlyArray<{
+    readonly id: string
+    readonly isRetired: boolean
+    /** The entries of `migrations`. Their form is private. */
+    readonly migrations?: ReadonlyArray<DescribedMigration>
+  }>
   /** The payload schema of each command, keyed by the command's name in the log. */
   readonly payloads: Readonly<Record<string, Codec>>
   /** The definition of each command, keyed like `payloads`. `isPrevious` marks an entry of `PreviousHandlers`. */

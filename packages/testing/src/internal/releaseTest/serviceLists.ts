@@ -13,7 +13,7 @@ const servicesOf = (layers: Layers) =>
     Replicated.describe([empty, layer]).services?.slice(1).map((service) => ({ ...service, layer })) ?? []
   )
 
-const running = (layers: Layers) => servicesOf(layers).filter(({ isRetired }) => !isRetired)
+export const running = (layers: Layers) => servicesOf(layers).filter(({ isRetired }) => !isRetired)
 
 export const hasRunning = (layers: Layers): boolean => running(layers).length > 0
 
