@@ -68,8 +68,13 @@ const findMistake = (step: FieldStep, later: ReadonlyArray<Step>, root: StoredSh
 const skippedConversion = "it changes a field in place, but would skip the result of the earlier `migrateFrom`. " +
   "Replace that entry with `Migration.convert(From, To, migrate)`, or with steps in `Migration.all`"
 
-const convertsInPlace = (step: FieldStep): boolean =>
-  step._tag === "set" && Object.hasOwn(step.parent.length === 0 ? { ...step.state, ...step.row } : step.row, step.name)
+/** A step that makes an optional field required only fills it, and the compiler demands that edit. */
+const convertsInPlace = (step: FieldStep): boolean => {
+  if (step._tag !== "set") return false
+  const inputs = step.parent.length === 0 ? { ...step.state, ...step.row } : step.row
+  const own = Object.hasOwn(inputs, step.name) ? inputs[step.name] : undefined
+  return own !== undefined && (!SchemaAST.isOptional(own.ast) || SchemaAST.isOptional(step.schema.ast))
+}
 
 /** Throws if a step cannot be right. */
 export const make = (id: string, entries: ReadonlyArray<Entry>, current: Codec): ReadonlyArray<Link> => {
