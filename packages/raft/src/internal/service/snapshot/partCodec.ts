@@ -38,10 +38,18 @@ export interface PartCodec extends Codec {
   readonly ast: AST
 }
 
-export const make = (ast: AST, conversion: Conversion): PartCodec => ({ ...codecOf(ast, conversion), ast })
+/** Counts how often reading a state has met a value that may fail a check. */
+export interface FailedChecks {
+  count: number
+}
+
+export const make = (ast: AST, conversion: Conversion, failed: FailedChecks = { count: 0 }): PartCodec => ({
+  ...codecOf(ast, conversion, failed),
+  ast
+})
 
 /** The converters for the parts are created on first use, because most states are valid. */
-const codecOf = (ast: AST, conversion: Conversion): Codec => {
+const codecOf = (ast: AST, conversion: Conversion, failed: FailedChecks): Codec => {
   const lazily = (direction: Direction): Convert => {
     let convert: Convert | undefined
     return (input) => (convert ??= byParts(ast, direction))(input)
@@ -49,7 +57,13 @@ const codecOf = (ast: AST, conversion: Conversion): Codec => {
   const parts = shapeOf(ast)._tag === "Opaque"
     ? undefined
     : { encode: lazily("encode"), decode: lazily("decode") }
-  const codec = lossless(schemaOf(ast), parts)
+  const codec = lossless(schemaOf(ast), {
+    encode: parts?.encode ?? mismatch,
+    decode: (json) => {
+      failed.count++
+      return (parts?.decode ?? mismatch)(json)
+    }
+  })
   if (conversion === "unchecked") return codec
   const strict = ignoringCaches(ast, checked(schemaOf(ast), codec, parts))
   if (conversion === "checked") return strict

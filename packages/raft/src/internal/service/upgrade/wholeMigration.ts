@@ -3,7 +3,8 @@ import * as Equal from "effect/Equal"
 import type * as Schema from "effect/Schema"
 import { messageOf } from "../../primitives/defects.ts"
 import { type Codecs, Unsupported } from "../codec/codecs.ts"
-import { losses, Rejection } from "../determinism/stateRule.ts"
+import { normalize } from "../determinism/normalizeInSteps.ts"
+import { type Findings, losses, Rejection } from "../determinism/stateRule.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
 import type { JsonScanner, Reading } from "../snapshot/jsonScanner.ts"
@@ -17,29 +18,35 @@ export interface Migration {
 }
 
 interface Service {
-  readonly codecs: Pick<Codecs, "planFor" | "rules">
+  readonly codecs: Pick<Codecs, "failedChecks" | "planFor" | "stateAst">
 }
 
 /** A migration only warns about these losses, because the migrations of released programs may have them. */
 const tolerated = losses.filter((loss) => loss !== "unionField" && loss !== "encodedTag")
 
-const migrate = (
+function* accept({ failedChecks, stateAst }: Service["codecs"], state: unknown, findings: Findings): Reading<unknown> {
+  const kept = yield* normalize(stateAst, state, findings)
+  if (findings.invalid !== undefined) failedChecks.count++
+  return kept
+}
+
+function* migrate(
   codecs: Service["codecs"],
   earlier: Migration,
   version: number,
   state: unknown,
   source: JsonScanner
-): unknown => {
+): Reading<unknown> {
   const what = `the migration for state version ${version} in \`migrations\``
   try {
     const migrated = earlier.migrate(state)
     try {
-      return codecs.rules.normalized(undefined, migrated, { invalid: undefined })
+      return yield* accept(codecs, migrated, { invalid: undefined })
     } catch (error) {
       if (!Rejection.is(error)) throw error
       source.loss ??= `in the result of ${what}, ${error.message}`
     }
-    return codecs.rules.normalized(undefined, migrated, { invalid: undefined, tolerated })
+    return yield* accept(codecs, migrated, { invalid: undefined, tolerated })
   } catch (cause) {
     if (Rejection.is(cause)) {
       throw new Unsupported(`${what} returned an invalid state: ${cause.message}. Fix it in a new version`)
@@ -76,7 +83,7 @@ export function* readEarlier(
   } catch (error) {
     throw missing.length === 0 || isExhaustion(error) ? error : predates()
   }
-  const migrated = migrate(codecs, earlier, version, state, source)
+  const migrated = yield* migrate(codecs, earlier, version, state, source)
   const isKept = (name: string) => Equal.equals(Reflect.get(Object(state), name), Reflect.get(Object(migrated), name))
   if (!missing.every(isKept)) throw predates()
   return migrated
