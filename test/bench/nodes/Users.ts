@@ -1,5 +1,6 @@
 /** A typed service with many small records, in each container that `pnpm bench typed-size` measures. */
 import { HashMap, Option, Schema } from "effect"
+import * as EffectRaft from "effect-raft"
 import { Replicated, SortedMap, Table } from "effect-raft"
 
 const User = Schema.Struct({ name: Schema.String, email: Schema.String, credits: Schema.Int, isActive: Schema.Boolean })
@@ -75,7 +76,8 @@ const handwritten: Container<typeof Handwritten.Type> = {
 
 const serviceOf = <State>(
   state: Schema.Codec<State, unknown>,
-  { empty, expire, get, set, size }: Container<NoInfer<State>>
+  { empty, expire, get, set, size }: Container<NoInfer<State>>,
+  migrations: ReadonlyArray<EffectRaft.Migration.Migration> = []
 ) => {
   class Users extends Replicated.Service<Users>()("bench/Users", {
     state: Schema.Struct({ users: state }),
@@ -102,9 +104,35 @@ const serviceOf = <State>(
         return [{ users: expire(users, now) }, undefined]
       },
       Size: ({ users }) => size(users)
-    }
+    },
+    { migrations }
   )
   return { client: Users.useSync(({ Credit, Expire, Import, Size }) => ({ Credit, Expire, Import, Size })), layer }
+}
+
+const Migrated = Table.schema(
+  Schema.String,
+  Schema.Struct({ fullName: Schema.String, email: Schema.String, credits: Schema.Int, status: Schema.String }),
+  { indexes: { byEmail: ({ email }) => [email], byCredits: ({ credits }) => [credits] } }
+)
+
+/** The service with a `Table`, three deploys later. */
+const migrated = () => {
+  // A named import would fail beside a release without this module.
+  const { remove, rename, set } = EffectRaft.Migration
+  const statusOf = ({ isActive }: Pick<User, "isActive">) => isActive ? "active" : "closed"
+  return serviceOf(Migrated, {
+    empty: () => Table.empty(Migrated),
+    get: (users, key) =>
+      Option.map(Table.get(users, key), (row) => ({ ...row, name: row.fullName, isActive: row.status === "active" })),
+    set: (users, key, user) =>
+      Table.set(users, key, { fullName: user.name, email: user.email, credits: user.credits, status: statusOf(user) }),
+    size: Table.size
+  }, [
+    rename("users.name", "fullName"),
+    set("users.status", Schema.String, { row: { isActive: Schema.Boolean } }, statusOf),
+    remove("users.isActive")
+  ])
 }
 
 /** To measure another container, add it here and as a subject in `tables/typedSize.ts`. */
@@ -113,5 +141,6 @@ export const storedIn = (container: string) => {
   if (container === "SortedMap") return serviceOf(SortedMap.schema(Schema.String, User), SortedMap)
   if (container === "Table") return serviceOf(Indexed, table)
   if (container === "handwritten") return serviceOf(Handwritten, handwritten)
+  if (container === "migrated") return migrated()
   throw new Error(`unknown container ${container}`)
 }

@@ -69,7 +69,7 @@ const measureCommand = async (what: string, run: Run, { isQuick }: Options): Pro
 }
 
 const measureNodes = async (
-  commandOf: (id: string) => Program.Command,
+  commandOf: (id: string, container?: string) => Program.Command,
   sparePort: number,
   records: number,
   options: Options
@@ -122,6 +122,18 @@ const measureIndexes: typeof measureNodes = async (commandOf, _, records, option
   })
 }
 
+const measureSteps: typeof measureNodes = async (commandOf, _, records, options) => {
+  await withNode(commandOf("1"), 0, options, async (_, run) => {
+    for (const operation of ["fill", "snapshot", "stop"]) await run(operation)
+  })
+  const restart = (what: string, container?: string) =>
+    withNode(commandOf("1", container), records, options, async (start, run) => {
+      await run("stop")
+      return [...figuresOf(what, start), { what, unit: "peak RSS in MiB", value: start.peakMiB }]
+    })
+  return [...await restart("restart from a snapshot"), ...await restart("restart with three steps", "migrated")]
+}
+
 const subjectOf = (name: string, container: string, state: string, measure: typeof measureNodes): Subject => ({
   name,
   settings: `${state} in a typed service on \`RaftNode\`, all defaults`,
@@ -129,8 +141,10 @@ const subjectOf = (name: string, container: string, state: string, measure: type
   measure: atEachSize(async (records, options) => {
     const ports = await Effect.runPromise(freePorts(2))
     const [script, folder] = [join(options.nodes, "typedSize.ts"), mkdtempSync(join(tmpdir(), "effect-raft-bench-"))]
-    const args = [ports.join(), container, String(records), Checkout.cliOf(options.nodes)]
-    const commandOf = (id: string) => Program.node(script, [id, join(folder, id), ...args], ["--expose-gc"])
+    const commandOf = (id: string, chosen = container) => {
+      const args = [id, join(folder, id), ports.join(), chosen, String(records), Checkout.cliOf(options.nodes)]
+      return Program.node(script, args, ["--expose-gc"])
+    }
     try {
       return await measure(commandOf, ports[1] ?? 0, records, options)
     } finally {
@@ -169,6 +183,10 @@ export const typedSize: Table = {
     subjectOf("with SortedMap", "SortedMap", "a `SortedMap`", measureNodes),
     subjectOf("Table indexes", "Table", "a `Table` with two indexes", measureIndexes),
     subjectOf("handwritten indexes", "handwritten", "a `HashMap` and two stored `SortedMap` indexes", measureIndexes),
+    {
+      ...subjectOf("migration", "Table", "steps that rename, compute and remove a field of that `Table`", measureSteps),
+      runsBeside: false
+    },
     floor
   ]
 }
