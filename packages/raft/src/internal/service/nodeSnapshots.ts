@@ -1,7 +1,6 @@
 /** Combines the states of a node's typed services into one snapshot, and into one state hash. */
 import { isInternal } from "../../shared/InternalCommands.ts"
 import * as Text from "../../shared/Text.ts"
-import { lineOf } from "../primitives/defects.ts"
 import { firstIn, isEnabled } from "../primitives/serviceCapabilities.ts"
 import * as Codecs from "./codec/codecs.ts"
 import { stabilize, type Steps } from "./determinism/stabilize.ts"
@@ -9,8 +8,9 @@ import { type HostedService, type HostedServices, isOwner, isSingle, ownerOf } f
 import { isExhaustion } from "./resourceErrors.ts"
 import { isInitial, type ServiceState } from "./slot.ts"
 import type { JsonScanner, Reading } from "./snapshot/jsonScanner.ts"
-import { migrationAdvice, readingOf } from "./snapshot/restoreState.ts"
+import { readingOf } from "./snapshot/restoreState.ts"
 import { NewerState, type StateCodec } from "./upgrade/stateMigrations.ts"
+import { explainMismatch } from "./upgrade/suggestedSteps.ts"
 
 /** The state of each running service, in the order of the node's list. */
 export type States = ReadonlyArray<ServiceState>
@@ -44,7 +44,7 @@ function* withOrderHint({ described: { id } }: HostedService, reading: Reading<u
     const hint = `If ${id} was not always the first typed service, restore the original order in Replicated.node`
     const message = cause instanceof Codecs.Unsupported
       ? `${cause.message}. ${hint}`
-      : `${lineOf(cause)}. ${migrationAdvice}. ${hint}`
+      : `${explainMismatch(cause)}. ${hint}`
     throw new Codecs.Unsupported(message, { cause })
   }
 }

@@ -1,7 +1,7 @@
 /** Runs a `Replicated.migrateFrom`, which converts a whole older state to the current one. */
 import * as Equal from "effect/Equal"
 import type * as Schema from "effect/Schema"
-import { messageOf } from "../../primitives/defects.ts"
+import { lineOf, messageOf } from "../../primitives/defects.ts"
 import { type Codecs, Unsupported } from "../codec/codecs.ts"
 import { normalize } from "../determinism/normalizeInSteps.ts"
 import { type Findings, losses, Rejection } from "../determinism/stateRule.ts"
@@ -10,6 +10,7 @@ import * as ChunkPlan from "../snapshot/chunkPlan.ts"
 import type { JsonScanner, Reading } from "../snapshot/jsonScanner.ts"
 import * as StreamingDecoder from "../snapshot/streamingDecoder.ts"
 import * as NewFields from "./newFields.ts"
+import { mismatchesOf } from "./schemaMismatch.ts"
 
 /** An older version of the state, and its migration to the current version. */
 export interface Migration {
@@ -81,7 +82,12 @@ export function* readEarlier(
       return NewFields.initialOf(codecs.planFor("unchecked"), initial, missing)
     })
   } catch (error) {
-    throw missing.length === 0 || isExhaustion(error) ? error : predates()
+    if (missing.length > 0 && !isExhaustion(error)) throw predates()
+    if (mismatchesOf(error).length === 0) throw error
+    throw new Unsupported(
+      `it does not match the schema of entry ${version} of \`migrations\` (${lineOf(error)}). ` +
+        `That schema must describe state version ${version} as it was stored`
+    )
   }
   const migrated = yield* migrate(codecs, earlier, version, state, source)
   const isKept = (name: string) => Equal.equals(Reflect.get(Object(state), name), Reflect.get(Object(migrated), name))
