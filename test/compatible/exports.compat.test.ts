@@ -35,6 +35,9 @@ const widerIndexes = [
   /Table(?:\.|: )schema cannot be used as before\. .* is not assignable to type 'ReturningKeys</
 ]
 
+/** `work` has a new optional flag. Applications run this command, and do not construct its flags. */
+const workFlag = /Running(?:\.|: )commands cannot be used as before\. Property 'showsRedacted' is missing/
+
 /** Allowed differences from the releases before 0.7.0, each with its reason. */
 const acceptedBefore070 = [
   // Only `Replicated.Service` creates these classes. Their functions have gained arguments, and may return more.
@@ -104,6 +107,7 @@ describe("exports", () => {
     const problems = compare(packages, old, current, join(work, release, "packages"))
     const accepted = [
       newestLevel,
+      workFlag,
       ...releasesSince("0.9.0").includes(release) ? [] : widerIndexes,
       ...releasesSince("0.7.0").includes(release) ? [] : acceptedBefore070
     ]
