@@ -193,7 +193,7 @@ it.effect("an unreadable state blocks the node with one error, after one request
       const node = yield* restart(follower!.id, observed(nodeOf(layer), () => ++responses > 0))
       yield* TestClock.adjust(20_000)
       assert.deepStrictEqual([responses, errors.length], [2, 1])
-      assert.match(errors.join(), /either: test\/Points: .*the `migrations` option/)
+      assert.match(errors.join(), /either: test\/Points: .*If a newer version wrote it, start that version/)
       assert.deepInclude(yield* errorOf(node.words.propose("a")), { _tag: "Busy", kind: "Blocked" })
       assert.strictEqual(yield* totalOf(yield* restart(node.id, v1)), 1)
     }).pipe(Effect.provide(Logger.layer([logger])))
