@@ -7,6 +7,9 @@ import type { KeptState } from "../../StateMachine.ts"
 /** The state hash of each service, by service ID. The first word of a hash is its `KeptState.form`. */
 export type ServiceHashes = Readonly<Record<string, string>>
 
+/** A description of the migration that a restore has run, by service ID. */
+export type Migrations = Readonly<Record<string, string>>
+
 /** Only hashes of the same form can be compared. */
 export const formOf = (state: string): string | undefined => state.split(" ")[0]
 
@@ -28,9 +31,24 @@ export class ReplayTrace {
   skipped: string | undefined
   /** The latest capture. It gets its hashes once its bytes have been read to the end. */
   latest: { readonly activity: number; hashes?: ServiceHashes } = { activity: 0 }
+  /** The `KeptState.form` of each service, by service ID. */
+  readonly forms: ReadonlyMap<string, string>
+  private migrations: Migrations = {}
 
-  constructor(sources: ReadonlyMap<string, string> = new Map()) {
+  constructor(sources: ReadonlyMap<string, string> = new Map(), forms: ReadonlyMap<string, string> = new Map()) {
     this.sources = sources
+    this.forms = forms
+  }
+
+  onDecoded(migrated: ReadonlyMap<string, string>): void {
+    this.migrations = Object.fromEntries([...migrated].filter(([id]) => isChecked(id)))
+  }
+
+  /** Returns the migrations of the latest restore, once. */
+  takeMigrations(): Migrations {
+    const { migrations } = this
+    this.migrations = {}
+    return migrations
   }
 
   /** Takes over the replay check's view of the handlers. */

@@ -46,6 +46,9 @@ export class DivergenceAlarms {
     const { clock, id, membership, replay } = this.options
     const divergences = this.context.hashes.findDivergences(id, membership(), clock.now())
       .filter((each) => each.majority !== undefined || !this.context.quarantine.ignoresTie(each))
+      .filter(({ after, machine, majority = [], members }) =>
+        machine !== replay?.machine || !replay.involvesMigration([...members, ...majority], after)
+      )
     const own = divergences.filter(({ machine, members }) => machine === replay?.machine && members.includes(id))
     for (const { after } of own) replay?.onMismatch(after)
     for (const divergence of divergences) this.context.quarantine.record(divergence)

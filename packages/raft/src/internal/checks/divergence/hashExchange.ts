@@ -41,6 +41,7 @@ export class HashExchange {
     const hasParts = this.options.machines !== undefined || state === undefined
     const edits = {
       ...(this.options.replay?.isUnverified === true && { isUnverified: true }),
+      ...(this.options.replay?.isMigrating === true && { isUnverified: true, isMigrating: true }),
       ...(services && { services })
     }
     this.send({ ...report, ...edits, ...(state !== undefined && { state }), ...(hasParts && { parts: hashes }) })
@@ -58,15 +59,23 @@ export class HashExchange {
     this.context.schedule.charge(id, after, took, now)
   }
 
+  private answerPing(from: NodeId): void {
+    const { isApplying, notes, replay } = this.options
+    if (isApplying?.() !== true) return
+    if (replay !== undefined) notes.send(from, messages.write({ forms: replay.forms }))
+    notes.send(from, messages.write("pong"))
+  }
+
   readonly receive = (bytes: Uint8Array, from: NodeId, isClient: boolean): void => {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.context.members.includes(from)) return
-    if (read.value === "pong") return this.context.progress.onPong(from)
-    if (read.value === "ping") {
-      if (this.options.isApplying?.() === true) this.options.notes.send(from, messages.write("pong"))
-      return
+    if (read.value === "ping") return this.answerPing(from)
+    if (read.value === "pong") {
+      this.context.progress.onPong(from)
+      return this.options.replay?.peers.onPong(from)
     }
+    if ("forms" in read.value) return this.options.replay?.peers.onPong(from, read.value.forms)
     if ("hashing" in read.value) {
       this.context.progress.onNotice(from, read.value.hashing)
       return this.context.hashes.onHashing(read.value.hashing, from, this.options.clock.now())
@@ -83,8 +92,8 @@ export class HashExchange {
       this.context.progress.onReport(from, after)
       this.recordHash(from, { after, hashes, took }, hashes === parts ? copies : isCopy ? hashes.map(([id]) => id) : [])
       this.recordHash(from, { after, hashes: this.context.quarantine.admit(from, outvoted) }, copies)
-      const { isUnverified = false, services } = read.value
-      this.reportToReplay(from, after, hashes, { isUnverified, services })
+      const { isMigrating = false, isUnverified = false, services } = read.value
+      this.reportToReplay(from, after, hashes, { isMigrating, isUnverified, services })
     }
     this.context.wakeup.openUnsafe()
   }

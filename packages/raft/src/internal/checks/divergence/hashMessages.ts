@@ -28,14 +28,21 @@ const Message = Schema.Struct({
   copies: Schema.optionalKey(Schema.Array(Schema.String)),
   /** Whether the sender has run an edited handler that has not matched a hash yet; see `peerCheck.ts`. */
   isUnverified: Schema.optionalKey(Schema.Boolean),
+  /** Whether the sender is unverified because of a migration. Versions before 0.10.0 ignore this field. */
+  isMigrating: Schema.optionalKey(Schema.Boolean),
   isUrgent: Schema.optionalKey(Schema.Boolean)
 })
 
 /**
  * Says that a hash can be expected; see `hashProgress.ts`. With `hashing`, the sender is working on the hashes at that
- * index. A member that applies entries answers a `ping`. Versions before 0.8.0 ignore these messages.
+ * index. A member that applies entries answers a `ping`. Versions before 0.8.0 ignore these messages. Since
+ * 0.10.0, the `forms` of its typed services precede the `pong`.
  */
-const Notice = Schema.Union([Schema.Struct({ hashing: Schema.Natural }), Schema.Literals(["ping", "pong"])])
+const Notice = Schema.Union([
+  Schema.Struct({ hashing: Schema.Natural }),
+  Schema.Struct({ forms: Schema.Array(Schema.String) }),
+  Schema.Literals(["ping", "pong"])
+])
 
 export type Message = typeof Message.Type | typeof Notice.Type
 

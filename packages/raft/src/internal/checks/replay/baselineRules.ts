@@ -6,9 +6,10 @@
  * state schema makes the hashes incomparable.
  */
 import type { Index } from "../../../engine/data/LogPosition.ts"
-import { formOf, type ServiceHashes } from "../../machine/replayTrace.ts"
+import { formOf, type Migrations, type ServiceHashes } from "../../machine/replayTrace.ts"
 import { isNewer } from "./checkpoint.ts"
 import * as Handlers from "./editedHandlers.ts"
+import * as Migrated from "./migrationRules.ts"
 import * as Advice from "./replayAdvice.ts"
 import type { Draft } from "./replayDraft.ts"
 import { type Baseline, isDropped } from "./replayRecord.ts"
@@ -58,10 +59,13 @@ export const onHashed = (draft: Draft, replayed: ServiceHashes): void => {
   }
 }
 
-export const onLoaded = (draft: Draft, loaded: ServiceHashes): void => {
+export const onLoaded = (draft: Draft, loaded: ServiceHashes, migrations: Migrations): void => {
   const stage = endStage(draft)
   if (stage?._tag === "LoadingCheckpoint") adopt(draft, stage.baseline, changedIn(loaded, stage.replayed))
-  if (stage?._tag === "LoadingReference") judgeReference(draft, stage.reference, loaded, stage.replayed)
+  if (stage?._tag === "LoadingReference") {
+    Migrated.onReplaced(draft, stage.reference.index, migrations)
+    judgeReference(draft, stage.reference, loaded, stage.replayed)
+  }
 }
 
 export const onLoadFailed = (draft: Draft, failure: string): void => {
@@ -151,7 +155,9 @@ const pass = (draft: Draft, baseline: Baseline, fate: "Keep" | "Discard"): void 
 const judgeReference = (draft: Draft, { index }: Reference, loaded: ServiceHashes, replayed: ServiceHashes): void => {
   const differing = changedIn(loaded, replayed)
   if (differing.length > 0) {
-    return draft.block(`${Advice.differs(differing, index)}. ${Advice.memberRemedy}. ${Advice.acceptWith(index)}`)
+    const suspects = differing.flatMap((id) => draft.state.migrated?.migrations[id] ?? []).map(Advice.suspectMigration)
+    const advice = [Advice.differs(differing, index), Advice.memberRemedy, ...suspects, Advice.acceptWith(index)]
+    return draft.block(advice.join(". "))
   }
   draft.set({ handlers: Handlers.match(draft.state.handlers, Object.keys(loaded)), reference: undefined })
 }
@@ -192,6 +198,7 @@ const adopt = (draft: Draft, baseline: Baseline, differing: Names): void => {
 export const onUnverifiedAlone = (draft: Draft): void => {
   const { handlers, rewritten, setup: { lastAtStart } } = draft.state
   const [since, unverified] = [Handlers.since(handlers), Handlers.unverified(handlers)]
+  draft.set({ migrated: undefined })
   if (since > lastAtStart || accepts(draft.state, since)) return draft.trust()
   if (rewritten.some((id) => Handlers.hasRunIn(handlers, id))) {
     return draft.block(`${Advice.unsaved(unverified, since)}. ${Advice.redeploy}. ${Advice.acceptWith(lastAtStart)}`)
@@ -201,7 +208,8 @@ export const onUnverifiedAlone = (draft: Draft): void => {
 }
 
 /** A snapshot or a fetched state has replaced everything that the replay had computed. */
-export const onRestored = (draft: Draft, index: Index): void => {
+export const onRestored = (draft: Draft, index: Index, migrations: Migrations): void => {
+  Migrated.onReplaced(draft, index, migrations)
   const { handlers, pending, reference, setup } = draft.state
   draft.set({
     handlers: Handlers.forgetCalls(handlers),

@@ -1,6 +1,6 @@
 /**
- * The reducer's rules for checking a member's edited handlers against the other members, for the entries that no
- * baseline covers. The node serves nothing in the meantime.
+ * The reducer's rules for checking a member's edited handlers and migrations against the other members, for the entries
+ * that no baseline covers. The node serves nothing in the meantime.
  *
  * - **The past** is the log up to where the member has caught up. Its results were acknowledged, so the member waits
  *   for a comparison however long that takes. Only missing evidence ends the wait early.
@@ -9,11 +9,12 @@
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import { silenceTimeout } from "../../machine/stateHolders.ts"
 import * as Handlers from "./editedHandlers.ts"
+import * as Migrated from "./migrationRules.ts"
 import { type Answer, unconfirmedIn } from "./peerEvidence.ts"
 import * as Advice from "./replayAdvice.ts"
 import type { Draft } from "./replayDraft.ts"
 import type { EventOf, Poll } from "./replayEvents.ts"
-import { accepts, doubtsPast, type PastWait, type Question } from "./replayState.ts"
+import { accepts, doubtsPast, isUnverified, type PastWait, type Question } from "./replayState.ts"
 import { afterPeers, type PeerVerdict } from "./verdicts.ts"
 
 /** The total wait at first calls per start, in milliseconds. A tie takes one second if a member is down. */
@@ -29,8 +30,8 @@ export const onCaughtUp = (draft: Draft, caughtUpAt: Index): void => {
 
 /** Starts a wait for the handlers that are unverified now. Those that run during it get the next one. */
 export const onUnverifiedAmongPeers = (draft: Draft): void => {
-  const { facts: { now }, state, state: { handlers, heldMillis, past, setup } } = draft
-  if (past === undefined || handlers.unverified.length === 0 || draft.facts.isBlocked) return
+  const { facts: { now }, state, state: { handlers, heldMillis, migrated, past, setup } } = draft
+  if (past === undefined || !isUnverified(state) || draft.facts.isBlocked) return
   const question = { handlers: Handlers.unverified(handlers), since: Handlers.since(handlers) }
   if (!doubtsPast(state)) {
     const index = Handlers.latest(handlers)
@@ -38,7 +39,8 @@ export const onUnverifiedAmongPeers = (draft: Draft): void => {
     return draft.start({ _tag: "Hold", index, maxMillis }, { wait: { _tag: "FirstCalls", ...question, index } })
   }
   if (accepts(state, question.since)) return draft.trust(question.handlers)
-  const index = Math.max(past.caughtUpAt, Handlers.latest(handlers))
+  if (migrated !== undefined && accepts(state, migrated.index)) return Migrated.release(draft, migrated.index, false)
+  const index = Math.max(past.caughtUpAt, Handlers.latest(handlers), migrated?.index ?? 0)
   draft.start(
     { _tag: "Poll", index },
     { wait: { _tag: "Past", ...question, index, startedAt: now, askAt: now, silentSince: now, awaited: [] } }
@@ -72,27 +74,31 @@ const askAgain = (draft: Draft, wait: PastWait, missing: Poll["missing"]): void 
 
 const conclude = (
   draft: Draft,
-  { handlers, since }: Question,
+  { handlers, index, since }: Question,
   verdict: PeerVerdict,
   answers: ReadonlyArray<Answer>
 ): void => {
   switch (verdict._tag) {
     case "Trust":
+      Migrated.release(draft, verdict.answer.index, true)
       return draft.trust(Handlers.unverified(draft.state.handlers, verdict.answer.index))
     case "BlockEdited":
-      return blockAsEdited(draft, verdict.answer.index)
+      return blockAsDifferent(draft, verdict.answer)
     case "BlockContradicted":
       return draft.block(verdict.reason)
     case "ServeIncomparable": {
-      const { warnedOf } = draft.state
-      const services = unconfirmedIn(answers)?.filter((id) => !warnedOf.includes(id))
+      Migrated.release(draft, index, false)
+      if (handlers.length === 0) return
+      const { handlers: all, warnedOf } = draft.state
+      const services = unconfirmedIn(answers)?.filter((id) => Handlers.hasRunIn(all, id) && !warnedOf.includes(id))
       draft.set({ warnedOf: warnedOf.concat(services ?? []) })
       if (services === undefined) draft.log("Info", Advice.incomparable(handlers, since))
       else if (services.length > 0) draft.log("Warn", Advice.unconfirmed(services, since))
       return draft.trust(handlers)
     }
     case "ServeUnchecked":
-      draft.log("Warn", Advice.unchecked(handlers, since))
+      Migrated.release(draft, index, false)
+      if (handlers.length > 0) draft.log("Warn", Advice.unchecked(handlers, since))
       return draft.trust(handlers)
   }
 }
@@ -128,6 +134,9 @@ export const onMismatched = (draft: Draft, event: EventOf<"Mismatched">): void =
   }
   draft.set({ contestedAt: Math.max(contestedAt, index) })
 }
+
+const blockAsDifferent = (draft: Draft, { from, index, migrations = [] }: Answer): void =>
+  migrations.length > 0 ? draft.block(Advice.wrongMigration(migrations, from, index)) : blockAsEdited(draft, index)
 
 const blockAsEdited = (draft: Draft, index: Index): void => {
   const { handlers } = draft.state

@@ -7,9 +7,11 @@ export interface Report {
   readonly hash: string | undefined
   /** Whether the sender has run an edited handler that has not matched a hash yet. */
   readonly isUnverified: boolean
+  /** Whether the sender has migrated its state, and has not compared it yet. It is then unverified too. */
+  readonly isMigrating?: boolean
   /** The hash of each of the application's services. Versions before 0.9.0 send none. */
   readonly services?: ReadonlyArray<readonly [id: string, hash: string]> | undefined
-  /** In this node's own report, the services in which an unverified handler has run. */
+  /** In this node's own report, the services in which an unverified handler or migration has run. */
   readonly edited?: ReadonlyArray<string> | undefined
 }
 
@@ -23,6 +25,8 @@ export interface Answer {
   readonly result: "Equal" | "Different" | "EqualUnverified" | "DifferentUnverified" | "Incomparable"
   /** Present if the services were compared separately: the edited ones that no member has confirmed at this index. */
   readonly unconfirmed?: ReadonlyArray<string>
+  /** This node's unverified migrations of the services that differ. */
+  readonly migrations?: ReadonlyArray<string>
 }
 
 /** For how many indexes the reports are kept. A slow member reports long after the others. */
@@ -85,6 +89,16 @@ export class PeerEvidence {
   /** Whether the latest comparison with this member had to take each service separately. */
   hasOtherSchema(id: NodeId): boolean {
     return this.answersFrom(0).findLast(({ from }) => from === id)?.unconfirmed !== undefined
+  }
+
+  /** The services that differ in this answer; undefined if a member has not hashed them separately. */
+  differingIn({ from, index }: Answer): ReadonlyArray<string> | undefined {
+    const [own, peer] = [this.id, from].map((id) => this.reports.get(index)?.get(id))
+    return own?.services && peer?.services && compareServices(own, peer).different
+  }
+
+  isMigrating(id: NodeId, index: Index): boolean {
+    return this.reports.get(index)?.get(id)?.isMigrating === true
   }
 
   /** The service hashes that this node has reported at `index`. */

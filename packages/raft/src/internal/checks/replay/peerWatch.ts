@@ -4,8 +4,9 @@ import * as Latch from "effect/Latch"
 import * as Log from "../../../engine/data/Log.ts"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import { isLeader, type State } from "../../../engine/data/State.ts"
+import type { Migrations } from "../../machine/replayTrace.ts"
 import { membersOf, respondingFollowers } from "../../machine/stateHolders.ts"
-import { PeerEvidence, type Report, unconfirmedIn } from "./peerEvidence.ts"
+import { type Answer, PeerEvidence, type Report, unconfirmedIn } from "./peerEvidence.ts"
 import type { Poll } from "./replayEvents.ts"
 import type { Host } from "./replayHost.ts"
 
@@ -18,7 +19,18 @@ export const catchUpIndexOf = (state: State): Index | undefined => {
   return term > 0 && Log.termAt(state.log, commit) === term ? commit : undefined
 }
 
+/** What a member that has just migrated asks its peers about. */
+interface MigrationQuestion {
+  readonly migrations: Migrations
+  /** The forms of the migrated services. */
+  readonly forms: ReadonlyArray<string>
+  /** Whether edited handlers are unverified too. */
+  readonly hasEdits: boolean
+}
+
 export class PeerWatch {
+  /** The forms of the services of each member that has answered a ping. */
+  private readonly forms = new Map<NodeId, ReadonlyArray<string>>()
   private readonly current: { readonly state: State }
   private readonly host: Host
   private readonly hasReport = Latch.makeUnsafe()
@@ -35,9 +47,46 @@ export class PeerWatch {
     this.hasReport.openUnsafe()
   }
 
+  /** Records an answer to a ping. Versions before 0.10.0 send no forms. */
+  onPong(from: NodeId, forms = this.forms.get(from) ?? []): void {
+    const isFirst = !this.forms.has(from)
+    this.forms.set(from, forms)
+    if (isFirst) this.hasReport.openUnsafe()
+  }
+
+  /** Members may have been upgraded since they last answered. */
+  forgetForms(): void {
+    this.forms.clear()
+  }
+
+  /** Like `poll`, for a member that has just migrated. */
+  pollAfterMigration(index: Index, { forms, hasEdits, migrations }: MigrationQuestion): Poll {
+    const { current: { state }, evidence, host: { check: { progress } } } = this
+    const reported = evidence.answersFrom(index).map((answer): Answer => {
+      if (answer.result !== "Different") return answer
+      const suspects = (evidence.differingIn(answer) ?? Object.keys(migrations)).flatMap((id) => migrations[id] ?? [])
+      // Any other difference is left to the divergence check.
+      return hasEdits || suspects.length > 0
+        ? { ...answer, migrations: suspects }
+        : { ...answer, result: "Incomparable" }
+    })
+    // Of the members that migrate together and differ, the one with the lowest ID decides first.
+    const undecided = reported.filter(({ from, index: at, result }) =>
+      result === "DifferentUnverified" && from < state.id && evidence.isMigrating(from, at)
+    )
+    // A member with another schema says nothing about a migration, so its hash is not worth the wait.
+    const unrelated = this.others
+      .filter((id) => !hasEdits && this.forms.get(id)?.some((form) => forms.includes(form)) === false)
+      .map((from): Answer => ({ from, index, result: "Incomparable" }))
+    const poll = this.poll(index, [...reported.filter((answer) => !undecided.includes(answer)), ...unrelated])
+    // A member that the same migration has stopped must not keep this one from serving.
+    const blocked = respondingFollowers(state).flatMap(({ id, isBlocked }) => isBlocked && !hasEdits ? [id] : [])
+    const mayHaveStopped = new Set([...blocked, ...undecided.map(({ from }) => from)])
+    return { ...poll, awaited: poll.awaited.filter((id) => progress.isApplying(id) || !mayHaveStopped.has(id)) }
+  }
+
   /** What is known about the peers' states at or after `index`. */
-  poll(index: Index): Poll {
-    const answers = this.evidence.answersFrom(index)
+  poll(index: Index, answers = this.evidence.answersFrom(index)): Poll {
     const missing = this.others.filter((id) => !answers.some(({ from }) => from === id))
     return {
       answers,

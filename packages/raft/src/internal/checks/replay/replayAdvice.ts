@@ -51,6 +51,21 @@ export const waiting = (handlers: Names, members: Names): string =>
   `${changed(handlers)}, so this node serves nothing until it has caught up and ` +
   `compared its state with ${members.join(" or ") || "an earlier hash or another member"}`
 
+export const waitingAfter = (migrations: Names, members: Names): string =>
+  `this node has run ${migrations.join(" and ")}, so it serves nothing until it has caught up and ` +
+  `compared its state with ${members.join(" or ") || "the other members"}`
+
+const migrationRule = "must give the state that the new handlers compute from the same commands"
+
+export const suspectMigration = (migration: string): string => `Also check ${migration}, which ${migrationRule}`
+
+export const wrongMigration = (migrations: Names, member: string, index: Index): string =>
+  `after ${migrations.join(" and ")}, the state at entry ${index} differs from that of ${member}. ` +
+  `A migration ${migrationRule}. Start the previous version on this member, which loses nothing, and then on the ` +
+  "other upgraded members. Replace a member that can no longer read its snapshot. Then correct the migration or " +
+  "the handlers, and deploy again. If all other members already serve the new version, you can instead keep their " +
+  "state by replacing this member"
+
 export const blockedPeer = (id: string, since: Index): string =>
   `${id} is blocked, so start it with the version that it ran before. Otherwise, ${acceptWith(since)}`
 

@@ -27,7 +27,7 @@ import type { Report } from "./peerEvidence.ts"
 import { catchUpIndexOf, PeerWatch } from "./peerWatch.ts"
 import * as Advice from "./replayAdvice.ts"
 import type { Step } from "./replayDraft.ts"
-import type { Action, Event, Facts, Task } from "./replayEvents.ts"
+import type { Action, Event, Facts, Poll, Task } from "./replayEvents.ts"
 import type { Host } from "./replayHost.ts"
 import * as ReplayRecord from "./replayRecord.ts"
 import { checkpointOf, doubtsPast, never, type State, stopOf } from "./replayState.ts"
@@ -46,6 +46,9 @@ export interface Options extends ReplayRecord.Options {
 
 /** How many captures wait for the other members' hashes. */
 const maxCaptures = 8
+
+/** How often a migrated member looks at whether it has caught up, in milliseconds. */
+const catchUpInterval = 25
 
 export class ReplayCheck {
   readonly machine: string
@@ -76,14 +79,33 @@ export class ReplayCheck {
     return stopOf(this.state)
   }
 
-  /** Whether an edited handler has run, and has not matched a hash since. */
+  /**
+   * Whether an edited handler or a migration has run, and has not matched a hash since. A migrated member that has not
+   * found a leader cannot compare its state, and still serves stale reads.
+   */
   get isUnverified(): boolean {
-    return this.trace.unverified.size > 0
+    if (this.trace.unverified.size > 0) return true
+    return this.isMigrating && (this.hasCaughtUp || this.options.current.state.leader !== undefined)
+  }
+
+  /** Whether this member has migrated its state, and has not compared it yet. */
+  get isMigrating(): boolean {
+    return this.state.migrated !== undefined
+  }
+
+  /** The forms of this node's services. */
+  get forms(): ReadonlyArray<string> {
+    return [...this.trace.forms.values()]
+  }
+
+  /** Whether one of these members had just migrated at `index`. It stops by itself if it differs. */
+  involvesMigration(members: ReadonlyArray<NodeId>, index: Index): boolean {
+    return this.isMigrating || members.some((id) => this.peers.evidence.isMigrating(id, index))
   }
 
   /** Whether the state may be written to a snapshot. */
   get isChecked(): boolean {
-    return this.stop === never && !this.isUnverified
+    return this.stop === never && !this.isUnverified && !this.isMigrating
   }
 
   /** Whether `stop` is committed. A node without a leader cannot reach its baseline, and still serves stale reads. */
@@ -99,8 +121,11 @@ export class ReplayCheck {
   get warning(): string | undefined {
     const state = this.readTrace()
     if (!doubtsPast(state) || this.host.isBlocked) return undefined
-    const { handlers, wait } = state
+    const { handlers, migrated, wait } = state
     const awaited = wait?._tag === "Past" ? wait.awaited : []
+    if (migrated && handlers.unverified.length === 0) {
+      return Advice.waitingAfter(Object.values(migrated.migrations), awaited)
+    }
     const message = Advice.waiting(Handlers.unverified(handlers), awaited)
     const followers = respondingFollowers(this.options.current.state)
     const blocked = followers.find(({ id, isBlocked }) => isBlocked && awaited.includes(id))
@@ -119,17 +144,18 @@ export class ReplayCheck {
     if (this.stop === applied) return this.drive({ _tag: "StopReached" })
     const index = this.state.past === undefined ? catchUpIndexOf(this.options.current.state) : undefined
     if (index !== undefined && applied >= index) this.dispatch({ _tag: "CaughtUp", index })
-    if (!this.isUnverified) return undefined
+    if (!this.isUnverified && !this.isMigrating) return undefined
     if (this.isAlone) return this.state.pending.length === 0 ? this.drive({ _tag: "UnverifiedAlone" }) : undefined
-    if (this.state.past !== undefined && !this.host.isBlocked) this.needsPeers.openUnsafe()
+    if ((this.hasCaughtUp || this.isMigrating) && !this.host.isBlocked) this.needsPeers.openUnsafe()
     return undefined
   }
 
   /** A snapshot has replaced the state. */
   onRestored(index: Index): void {
     this.captures = []
+    this.peers.forgetForms()
     this.trace.onRestored()
-    this.dispatch({ _tag: "Restored", index })
+    this.dispatch({ _tag: "Restored", index, migrations: this.trace.takeMigrations() })
   }
 
   /** Must be called right after the divergence check has captured the state. Returns that capture. */
@@ -140,8 +166,9 @@ export class ReplayCheck {
 
   /** A member has hashed its state. That may be this node. */
   onReported(index: Index, from: NodeId, report: Report): void {
-    const { handlers } = this.readTrace()
-    const edited = report.services?.map(([id]) => id).filter((id) => Handlers.hasRunIn(handlers, id))
+    const { handlers, migrated } = this.readTrace()
+    const hasRunIn = (id: string) => Handlers.hasRunIn(handlers, id) || migrated?.migrations[id] !== undefined
+    const edited = report.services?.map(([id]) => id).filter(hasRunIn)
     this.peers.add(index, from, from === this.options.current.state.id ? { ...report, edited } : report)
   }
 
@@ -167,10 +194,18 @@ export class ReplayCheck {
   private readonly askPeers = Effect.gen({ self: this }, function*() {
     // The latch may resume this fiber in the middle of a step of the applier.
     yield* Effect.andThen(this.needsPeers.await, Effect.yieldNow)
-    while (this.isUnverified && !this.host.isBlocked) yield* this.drive({ _tag: "UnverifiedAmongPeers" })
+    // If the migrated snapshot covers the whole log, no entry makes the applier notice that it has caught up.
+    if (!this.hasCaughtUp) yield* Effect.sleep(catchUpInterval)
+    while (this.hasCaughtUp && this.isUnverified && !this.host.isBlocked) {
+      yield* this.drive({ _tag: "UnverifiedAmongPeers" })
+    }
     this.needsPeers.closeUnsafe()
     this.host.wakeApplier()
   })
+
+  private get hasCaughtUp(): boolean {
+    return this.state.past !== undefined
+  }
 
   private get isAlone(): boolean {
     const { id, log } = this.options.current.state
@@ -256,12 +291,20 @@ export class ReplayCheck {
       case "Load":
         return this.load(task.checkpoint)
       case "Poll":
-        return Effect.succeed({ _tag: "Polled", poll: this.peers.poll(task.index) })
+        return Effect.succeed({ _tag: "Polled", poll: this.poll(task.index) })
       case "PollLater":
-        return Effect.map(this.peers.awaitNews, () => ({ _tag: "Polled", poll: this.peers.poll(task.index) }))
+        return Effect.map(this.peers.awaitNews, () => ({ _tag: "Polled", poll: this.poll(task.index) }))
       case "Hold":
         return this.hold(task.index, task.maxMillis)
     }
+  }
+
+  private poll(index: Index): Poll {
+    const { peers, state: { migrated }, trace } = this
+    if (migrated === undefined) return peers.poll(index)
+    const { migrations } = migrated
+    const forms = Object.keys(migrations).flatMap((id) => trace.forms.get(id) ?? [])
+    return peers.pollAfterMigration(index, { migrations, forms, hasEdits: trace.unverified.size > 0 })
   }
 
   private hash(meter = new WorkMeter(this.options.clock)): Effect.Effect<ServiceHashes> {
@@ -273,7 +316,7 @@ export class ReplayCheck {
     const { files, typed } = this.options
     const failure = files === undefined ? "the storage has no files" : yield* Checkpoint.load(files, checkpoint, typed)
     if (failure !== undefined) return { _tag: "LoadFailed", failure } satisfies Event
-    return { _tag: "Loaded", hashes: yield* this.hash() } satisfies Event
+    return { _tag: "Loaded", migrations: this.trace.takeMigrations(), hashes: yield* this.hash() } satisfies Event
   })
 
   private readonly hold = Effect.fnUntraced({ self: this }, function*(index: Index, maxMillis: number) {

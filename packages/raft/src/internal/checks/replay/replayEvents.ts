@@ -1,6 +1,6 @@
 /** What goes into the replay check's reducer, and what comes out. */
 import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
-import type { ServiceHashes } from "../../machine/replayTrace.ts"
+import type { Migrations, ServiceHashes } from "../../machine/replayTrace.ts"
 import type { Checkpoint } from "./checkpoint.ts"
 import type { Calls } from "./editedHandlers.ts"
 import type { Answer } from "./peerEvidence.ts"
@@ -49,7 +49,7 @@ export type Event =
   | { readonly _tag: "CaughtUp"; readonly index: Index }
   | { readonly _tag: "UnverifiedAlone" }
   | { readonly _tag: "UnverifiedAmongPeers" }
-  | { readonly _tag: "Restored"; readonly index: Index }
+  | { readonly _tag: "Restored"; readonly index: Index; readonly migrations: Migrations }
   // From the divergence check. `agreed` is the last index at which this node has matched a quorum.
   | { readonly _tag: "Compared"; readonly agreed: Index; readonly captures: ReadonlyArray<Capture> }
   | {
@@ -63,7 +63,7 @@ export type Event =
   | { readonly _tag: "Stopping"; readonly index: Index }
   // The results of tasks and saves.
   | { readonly _tag: "Hashed"; readonly hashes: ServiceHashes }
-  | { readonly _tag: "Loaded"; readonly hashes: ServiceHashes }
+  | { readonly _tag: "Loaded"; readonly hashes: ServiceHashes; readonly migrations: Migrations }
   | { readonly _tag: "LoadFailed"; readonly failure: string }
   | { readonly _tag: "Polled"; readonly poll: Poll }
   | {

@@ -29,6 +29,8 @@ const Stored = Schema.Struct({
   reference: Schema.optional(Reference),
   /** The checksum of each handler when it last matched a hash. */
   handlers: Schema.Record(Schema.String, Schema.Int),
+  /** The entry at which a peer had the same state after the migrations and the build that `key` identifies. */
+  confirmedMigration: Schema.optional(Schema.Struct({ index: Schema.Natural, key: Schema.String })),
   /** On a cluster's only node: the term of the run that wrote this record. Each start takes one new term. */
   term: Schema.optionalKey(Schema.Natural)
 })
@@ -65,8 +67,13 @@ export const read = (options: Options, followsOlderVersion: boolean): Stored | u
   if (followsOlderVersion || (isOnlyNode(state) && termAtStart > (stored.term ?? termAtStart))) return empty
   const isReplayed = (position: LogPosition) =>
     position.index > state.snapshot.index && !isDropped(position, (index) => Log.termAt(state.log, index))
-  const { baselines, handlers, reference } = stored
-  return { baselines: baselines.filter(isReplayed), handlers, ...(reference && isReplayed(reference) && { reference }) }
+  const { baselines, confirmedMigration, handlers, reference } = stored
+  return {
+    baselines: baselines.filter(isReplayed),
+    handlers,
+    ...(confirmedMigration && { confirmedMigration }),
+    ...(reference && isReplayed(reference) && { reference })
+  }
 }
 
 /** Starts an asynchronous write. */

@@ -1,6 +1,6 @@
 /** The state of the replay check's reducer, and the questions that can be asked of it. */
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
-import type { ServiceHashes } from "../../machine/replayTrace.ts"
+import type { Migrations, ServiceHashes } from "../../machine/replayTrace.ts"
 import type { Checkpoint } from "./checkpoint.ts"
 import * as Handlers from "./editedHandlers.ts"
 import type { Baseline, Stored } from "./replayRecord.ts"
@@ -53,6 +53,8 @@ export interface State {
   readonly setup: Setup
   readonly record: Stored
   readonly handlers: Handlers.Handlers
+  /** Set from the migration of the state at `index` until the member has compared its state with its peers. */
+  readonly migrated: { readonly index: Index; readonly migrations: Migrations } | undefined
 
   /** The baselines that the replay has not passed yet. */
   readonly pending: ReadonlyArray<Baseline>
@@ -91,6 +93,7 @@ export const initial = (setup: Setup, stored: Stored): State => {
     setup,
     record: { ...stored, handlers: Handlers.toStore(handlers, setup, stored.handlers) },
     handlers,
+    migrated: undefined,
     pending: stored.baselines,
     reference: undefined,
     comparing: undefined,
@@ -110,6 +113,10 @@ export const initial = (setup: Setup, stored: Stored): State => {
 export const stopOf = ({ pending, reference }: State): Index =>
   Math.min(pending[0]?.index ?? never, reference?.index ?? never)
 
+/** Whether an edited handler or a migration has run, and has not matched a hash since. */
+export const isUnverified = ({ handlers, migrated }: State): boolean =>
+  handlers.unverified.length > 0 || migrated !== undefined
+
 export type Phase = "Blocked" | "Comparing" | "Replaying" | "AwaitingPeers" | "Trusted"
 
 /**
@@ -120,7 +127,7 @@ export const phaseOf = (state: State, isBlocked: boolean): Phase => {
   if (isBlocked) return "Blocked"
   if (state.comparing !== undefined) return "Comparing"
   if (stopOf(state) !== never) return "Replaying"
-  return state.handlers.unverified.length > 0 ? "AwaitingPeers" : "Trusted"
+  return isUnverified(state) ? "AwaitingPeers" : "Trusted"
 }
 
 export const accepts = ({ setup }: State, index: Index): boolean => index <= setup.acceptReplay
@@ -128,6 +135,6 @@ export const accepts = ({ setup }: State, index: Index): boolean => index <= set
 /** A sole member's checkpoint. */
 export const checkpointOf = ({ record }: State): Checkpoint | undefined => record.baselines[0]?.checkpoint
 
-/** Whether an unverified handler may have changed a result that was acknowledged before this member served. */
-export const doubtsPast = ({ handlers, past }: State): boolean =>
-  Handlers.since(handlers) <= (past?.end ?? Number.MAX_SAFE_INTEGER)
+/** Whether unverified code may have changed a result that was acknowledged before this member served. */
+export const doubtsPast = ({ handlers, migrated, past }: State): boolean =>
+  migrated !== undefined || Handlers.since(handlers) <= (past?.end ?? Number.MAX_SAFE_INTEGER)

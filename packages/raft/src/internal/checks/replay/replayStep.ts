@@ -5,6 +5,7 @@
  * - A node stores its latest hashes as a baseline, and a sole member also saves a checkpoint; see `saveRules.ts`.
  * - The node must reproduce the baseline when it replays its log; see `baselineRules.ts`.
  * - If an edited handler runs after the baseline, a member compares its state with its peers; see `peerCheck.ts`.
+ * - So does a member that has migrated its state; see `migrationRules.ts`.
  *
  * Only a differing hash or a missing migration stops a node. Where nothing can be compared, the node reports that.
  */
@@ -13,7 +14,7 @@ import * as Handlers from "./editedHandlers.ts"
 import * as Peers from "./peerCheck.ts"
 import { Draft, type Step } from "./replayDraft.ts"
 import type { Event, Facts } from "./replayEvents.ts"
-import { accepts, never, type State, stopOf } from "./replayState.ts"
+import { accepts, isUnverified, never, type State, stopOf } from "./replayState.ts"
 import * as Saves from "./saveRules.ts"
 
 const handle = (draft: Draft, event: Event): void => {
@@ -25,13 +26,13 @@ const handle = (draft: Draft, event: Event): void => {
     case "Hashed":
       return Baselines.onHashed(draft, event.hashes)
     case "Loaded":
-      return Baselines.onLoaded(draft, event.hashes)
+      return Baselines.onLoaded(draft, event.hashes, event.migrations)
     case "LoadFailed":
       return Baselines.onLoadFailed(draft, event.failure)
     case "UnverifiedAlone":
       return Baselines.onUnverifiedAlone(draft)
     case "Restored":
-      return Baselines.onRestored(draft, event.index)
+      return Baselines.onRestored(draft, event.index, event.migrations)
     case "CaughtUp":
       return Peers.onCaughtUp(draft, event.index)
     case "UnverifiedAmongPeers":
@@ -75,7 +76,7 @@ const violationIn = (before: State, event: Event, { facts, maySave, state }: Dra
   if (baseline?.isConfirmed === true && !accepts(state, baseline.index) && !state.pending.includes(baseline)) {
     return "a replay that differs from a confirmed baseline passes it only with acceptReplay"
   }
-  if (maySave && (facts.isBlocked || unverified.length > 0 || stopOf(state) !== never)) {
+  if (maySave && (facts.isBlocked || isUnverified(state) || stopOf(state) !== never)) {
     return "an unverified state is never saved"
   }
   return unverified.every(([name]) => edited.includes(name)) ? undefined : "only an edited handler is unverified"

@@ -4,6 +4,8 @@
  * One node restarts with one handler. Its baseline is at entry 1, its checkpoint as a member at entry 2, the past ends
  * at entry 3, and entry 4 is new. Any entry may call the handler. The world knows whether the state is really wrong,
  * and what evidence the node has seen, so the rules do not depend on the reducer's own bookkeeping.
+ *
+ * The node may start by migrating a snapshot, rightly or wrongly. An `upgraded` peer already serves the new schema.
  */
 import * as Arr from "effect/Array"
 import { pipe } from "effect/Function"
@@ -21,6 +23,7 @@ import type { step } from "../../../../src/internal/checks/replay/replayStep.ts"
 
 const [baselineAt, referenceAt, pastEnd, last] = [1, 2, 3, 4]
 const handler = "Bank.Deposit"
+const migrations = { Bank: "the migration" }
 const checkpoint = { name: "checkpoint-a", checksum: 0 } as const
 
 /** A constant changes results but not the source, and a bundler changes only the source. */
@@ -30,8 +33,12 @@ export const scenarios = pipe(
   Arr.bind("schema", () => ["same", "migrated"] as const),
   Arr.bind("baseline", () => ["none", "unconfirmed", "confirmed"] as const),
   Arr.bind("file", ({ baseline }) => baseline === "none" ? ["none"] as const : ["none", "intact", "damaged"] as const),
-  Arr.bind("peers", () => ["none", "previousVersion", "sameDeploy", "silent"] as const),
-  Arr.bind("isAccepted", () => [false, true])
+  Arr.bind("snapshot", ({ schema }) => schema === "same" ? ["none"] as const : ["none", "right", "wrong"] as const),
+  Arr.bind("peers", () => ["none", "previousVersion", "upgraded", "sameDeploy", "silent"] as const),
+  Arr.bind("isAccepted", () => [false, true]),
+  Arr.filter(({ deploy, peers, snapshot }) =>
+    snapshot === "none" ? peers !== "upgraded" : deploy === "unchanged" || deploy === "bundled"
+  )
 )
 type Scenario = typeof scenarios[number]
 
@@ -54,7 +61,8 @@ type Move = readonly [event: Event | undefined, change?: Partial<World>, now?: n
 const hasNewSource = ({ deploy }: Scenario) => deploy === "bundled" || deploy === "edited"
 const changesResults = ({ deploy }: Scenario) => deploy === "edited" || deploy === "constant"
 const isHealthy = (scenario: Scenario) =>
-  !changesResults(scenario) && (scenario.file !== "damaged" || scenario.schema === "same")
+  !changesResults(scenario) && scenario.snapshot !== "wrong" &&
+  (scenario.file !== "damaged" || scenario.schema === "same")
 const hashesOf = ({ schema }: Scenario, wrongSince: number) => ({
   Bank: `${schema} ${wrongSince === never ? "right" : "wrong"}`
 })
@@ -68,7 +76,7 @@ const start = (scenario: Scenario): World => {
     checksums: { [handler]: code },
     code,
     lastAtStart: pastEnd,
-    acceptReplay: isAccepted ? pastEnd : 0,
+    acceptReplay: isAccepted ? pastEnd : -1,
     requestTimeout: 5000,
     hasFiles: true
   }, {
@@ -92,7 +100,9 @@ const applierMoves = (scenario: Scenario, world: World): ReadonlyArray<Move> => 
   }
   if (ownTask?._tag === "Load") {
     if (scenario.file === "damaged") return [[{ _tag: "LoadFailed", failure: "it is damaged" }, done]]
-    return [[{ _tag: "Loaded", hashes: hashesOf(scenario, never) }, { ...done, ...proven(world), wrongSince: never }]]
+    const hashes = hashesOf(scenario, never)
+    const loaded: Event = { _tag: "Loaded", hashes, migrations: scenario.schema === "same" ? {} : migrations }
+    return [[loaded, { ...done, ...proven(world), wrongSince: never }]]
   }
   if (world.isBlocked) return []
   if (stopOf(state) === applied) return [[{ _tag: "StopReached" }]]
@@ -115,6 +125,7 @@ const applierMoves = (scenario: Scenario, world: World): ReadonlyArray<Move> => 
 }
 
 const answerOf = ({ peers, schema }: Scenario, { wrongSince }: World): Answer["result"] | undefined => {
+  if (peers === "upgraded") return wrongSince === never ? "Equal" : "Different"
   if (peers !== "previousVersion") return peers === "sameDeploy" ? "EqualUnverified" : undefined
   return schema === "migrated" ? "Incomparable" : wrongSince === never ? "Equal" : "Different"
 }
@@ -143,7 +154,8 @@ const peerMoves = (scenario: Scenario, world: World): ReadonlyArray<Move> => {
 const interruptions = (scenario: Scenario, world: World): ReadonlyArray<Move> => {
   const [{ applied: index, state, wrongSince }, result] = [world, answerOf(scenario, world)]
   const moves: Array<Move> = [[{ _tag: "CheckpointDue", index }], [{ _tag: "Stopping", index }]]
-  if (result === "Different") {
+  // The divergence check ignores a member that has just migrated.
+  if (result === "Different" && state.migrated === undefined) {
     moves.push([{ _tag: "Mismatched", index, hasVerifiedPeer: true, hasUnverifiedPeer: false }])
   }
   if (stopOf(state) === never && (result === "Equal" || result === "EqualUnverified" || scenario.peers === "none")) {
@@ -153,7 +165,7 @@ const interruptions = (scenario: Scenario, world: World): ReadonlyArray<Move> =>
   if (scenario.peers === "previousVersion" && world.ownTask === undefined) {
     for (const at of [baselineAt, last].filter((each) => each > index)) {
       moves.push([
-        { _tag: "Restored", index: at },
+        { _tag: "Restored", index: at, migrations: scenario.schema === "same" ? {} : migrations },
         { ...proven(world), applied: at, isBlocked: false, wrongSince: never }
       ])
     }
@@ -191,11 +203,12 @@ export const rules = {
 
 const serves = ({ isBlocked, state }: World) => phaseOf(state, isBlocked) === "Trusted"
 
-/** Whether a confirmed baseline, a checkpoint or a peer with the previous version shows that this state is wrong. */
+/** Whether a confirmed baseline, a checkpoint or a verified peer shows that this state is wrong. */
 const isRefuted = (scenario: Scenario, world: World): boolean => {
   const isComparable = scenario.schema === "same" || scenario.file === "intact"
   if (scenario.baseline === "confirmed" && isComparable && world.wrongSince <= baselineAt) return true
-  return hasNewSource(scenario) && answerOf(scenario, world) === "Different" && world.wrongSince <= pastEnd
+  const isCompared = hasNewSource(scenario) || scenario.snapshot !== "none"
+  return isCompared && answerOf(scenario, world) === "Different" && world.wrongSince <= pastEnd
 }
 
 const brokenRule = (scenario: Scenario, world: World, hasSaved: boolean): string | undefined => {
@@ -215,7 +228,10 @@ interface Visit {
 /** Visits every reachable world, and returns their phases. Throws with a shortest path to a broken rule. */
 export const search = (reduce: typeof step, scenario: Scenario): ReadonlyArray<Phase> => {
   const failure = (rule: string, path: string) => new Error(`${rule}: ${JSON.stringify(scenario)}${path}`)
-  const first = start(scenario)
+  const restore: Move = scenario.snapshot === "none"
+    ? [undefined]
+    : [{ _tag: "Restored", index: 0, migrations }, { wrongSince: scenario.snapshot === "wrong" ? 0 : never }]
+  const first = play(reduce, scenario, start(scenario), restore).world
   const visits = new Map<string, Visit>([[JSON.stringify(first), { world: first, path: "", sources: [] }]])
   for (const from of visits.values()) {
     const progress = [...applierMoves(scenario, from.world), ...peerMoves(scenario, from.world)]

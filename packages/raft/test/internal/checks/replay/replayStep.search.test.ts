@@ -28,6 +28,9 @@ describe("the search of the replay check", () => {
       return { ...step({ ...state, handlers: { ...state.handlers, unverified: [] } }, event, facts), state }
     }))
 
+  it("finds a reducer that trusts a migration", () =>
+    finds(rules.mismatch, (state, event, facts) => step({ ...state, migrated: undefined }, event, facts)))
+
   it("finds a reducer that waits for silent peers forever", () =>
     finds(rules.starting, (state, event, facts) => step(state, event, { ...facts, now: 0 })))
 
