@@ -170,7 +170,7 @@ const blockIfUnmigrated = (draft: Draft, services: Names, index: Index, failure:
   if (services.length === 0 || isNewer(failure)) return false
   const edited = services.filter((id) => draft.facts.isAlone || Handlers.affects(draft.state.handlers, id))
   if (edited.length === 0) draft.alarm(services, Advice.reshaped(services))
-  else draft.block(`${Advice.unmigrated(edited)}. ${Advice.acceptWith(index)}. ${Advice.unusable(failure)}`)
+  else draft.block(Advice.unmigrated(edited, index, failure))
   return edited.length > 0
 }
 

@@ -21,10 +21,14 @@ export const acceptWith = (index: Index): string =>
 export const differs = (services: Names, index: Index): string =>
   `replaying the log up to entry ${index} gives ${services.join(", ")} a different state than before the restart`
 
-export const unmigrated = (services: Names): string =>
-  `the state schema of ${services.join(", ")} no longer fits the saved state, so the replay cannot be checked. ` +
-  "Start the version that ran before this restart, or add a migration to the end of `migrations`. " +
-  "To roll back a new state field, accept the replay, which discards the field"
+/** `failure` says why the checkpoint did not load. Its migration moves forward, because an alarm's length is limited. */
+export const unmigrated = (services: Names, index: Index, failure: string): string => {
+  const entry = /append to `migrations`: (.*)/.exec(failure)?.[1]
+  return `the state schema of ${services.join(", ")} no longer fits the saved state. ` +
+    `To roll back a new field, RAFT_ACCEPT_REPLAY=${index} discards it and accepts an unchecked replay. ` +
+    "Otherwise start the version that ran before, or add a migration to the end of `migrations`" +
+    (entry === undefined ? `. ${unusable(failure)}` : `: ${entry}`)
+}
 
 export const reshaped = (services: Names): string =>
   `the state schema of ${services.join(", ")} has changed without a migration, so the replay cannot be checked. ` +
