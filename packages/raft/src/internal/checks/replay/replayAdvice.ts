@@ -24,10 +24,10 @@ export const differs = (services: Names, index: Index): string =>
 /** `failure` says why the checkpoint did not load. Its migration moves forward, because an alarm's length is limited. */
 export const unmigrated = (services: Names, index: Index, failure: string): string => {
   const entry = /append to `migrations`: (.*)/.exec(failure)?.[1]
+  const detail = entry === undefined ? `. ${unusable(failure)}` : `: ${entry}`
   return `the state schema of ${services.join(", ")} no longer fits the saved state. ` +
     `To roll back a new field, RAFT_ACCEPT_REPLAY=${index} discards it and accepts an unchecked replay. ` +
-    "Otherwise start the version that ran before, or add a migration to the end of `migrations`" +
-    (entry === undefined ? `. ${unusable(failure)}` : `: ${entry}`)
+    `Otherwise start the version that ran before, or add a migration to the end of \`migrations\`${detail}`
 }
 
 export const reshaped = (services: Names): string =>
