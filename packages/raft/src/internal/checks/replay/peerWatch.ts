@@ -82,7 +82,7 @@ export class PeerWatch {
     // A member that the same migration has stopped must not keep this one from serving.
     const blocked = respondingFollowers(state).flatMap(({ id, isBlocked }) => isBlocked && !hasEdits ? [id] : [])
     const mayHaveStopped = new Set([...blocked, ...undecided.map(({ from }) => from)])
-    return { ...poll, awaited: poll.awaited.filter((id) => progress.isApplying(id) || !mayHaveStopped.has(id)) }
+    return { ...poll, awaited: poll.awaited.filter((id) => !mayHaveStopped.has(id) || progress.isApplying(id)) }
   }
 
   /** What is known about the peers' states at or after `index`. */

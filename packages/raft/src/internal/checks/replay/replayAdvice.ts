@@ -21,7 +21,7 @@ export const acceptWith = (index: Index): string =>
 export const differs = (services: Names, index: Index): string =>
   `replaying the log up to entry ${index} gives ${services.join(", ")} a different state than before the restart`
 
-/** `failure` says why the checkpoint did not load. Its migration moves forward, because an alarm's length is limited. */
+/** `failure` says why the checkpoint did not load. Its migration moves forward, because alarms are truncated. */
 export const unmigrated = (services: Names, index: Index, failure: string): string => {
   const entry = /append to `migrations`: (.*)/.exec(failure)?.[1]
   const detail = entry === undefined ? `. ${unusable(failure)}` : `: ${entry}`
@@ -67,8 +67,7 @@ export const wrongMigration = (migrations: Names, member: string, index: Index):
   `after ${migrations.join(" and ")}, the state at entry ${index} differs from that of ${member}. ` +
   `A migration ${migrationRule}. Start the previous version on this member, which loses nothing, and then on the ` +
   "other upgraded members. Replace a member that can no longer read its snapshot. Then correct the migration or " +
-  "the handlers, and deploy again. If all other members already serve the new version, you can instead keep their " +
-  "state by replacing this member"
+  "the handlers, and deploy again"
 
 export const blockedPeer = (id: string, since: Index): string =>
   `${id} is blocked, so start it with the version that it ran before. Otherwise, ${acceptWith(since)}`
