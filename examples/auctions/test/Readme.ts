@@ -59,7 +59,7 @@ export const make = Effect.gen(function*() {
   const cli = `node "${programOf("effect-raft")}"`
   const blocks = Array.from(readme.matchAll(/^```\w+\n(.*?)\n```$/gms), ([, block = ""]) => block)
   const blockWith = (text: string) =>
-    blocks.find((block) => block.includes(text)) ?? assert.fail(`no block has ${text}`)
+    blocks.find((block) => block.includes(onFreePorts(text))) ?? assert.fail(`no block has ${text}`)
 
   /** Runs a script in the second terminal, which keeps its variables. Each comment must be in the output, in order. */
   const type = Effect.fn(function*(script: string) {
@@ -79,10 +79,14 @@ export const make = Effect.gen(function*() {
     write(file, read(file).replace(before, after))
   }
 
-  const applyDiff = (file: string, text: string) => {
-    const lines = blockWith(text).split("\n")
-    const side = (sign: string) => lines.filter((line) => line.startsWith(sign)).map((line) => line.slice(1)).join("\n")
-    edit(file, side("-"), side("+"))
+  /** Each hunk of the block starts with `@@ FILE @@`. */
+  const applyDiff = (text: string) => {
+    for (const hunk of blockWith(text).split(/\n(?=@@)/)) {
+      const [header = "", ...lines] = hunk.split("\n")
+      const without = (sign: string) =>
+        lines.filter((line) => !line.startsWith(sign)).map((line) => line.slice(1)).join("\n")
+      edit(header.replaceAll("@@", "").trim(), without("+"), without("-"))
+    }
   }
 
   return {

@@ -1,7 +1,7 @@
-/** Follows the README on three processes, and then kills the leader and all nodes while auctions close. */
+/** Follows the README on three processes, and kills the leader and all nodes while auctions close. */
 import { assert, it } from "@effect/vitest"
 import { Array, DateTime, Effect, Number, Option, Schedule, Schema } from "effect"
-import { FetchHttpClient } from "effect/http"
+import { FetchHttpClient, HttpClient, HttpClientResponse } from "effect/http"
 import * as Client from "../src/http/Client.ts"
 import { Activity, AuctionEvent } from "../src/Model.ts"
 import { openingBalance } from "../src/service/Accounts.ts"
@@ -73,8 +73,21 @@ const audit = Effect.fn(function*(api: Api, activities: ReadonlyArray<Activity>)
   }
 })
 
+const decodeBidCount = HttpClientResponse.schemaBodyJson(Schema.Struct({ bidCount: Schema.Natural }))
+
+/** Compares the field that the README adds with the bids, on each node. The typed client does not have that field. */
+const auditBidCounts = Effect.fn(function*(urls: ReadonlyArray<string>, bids: ReadonlyArray<{ listing: string }>) {
+  const client = HttpClient.retryTransient(yield* HttpClient.HttpClient, { schedule: Schedule.spaced(100) })
+  for (const [id, { length }] of Object.entries(Array.groupBy(bids, ({ listing }) => listing))) {
+    for (const url of urls) {
+      const { bidCount } = yield* Effect.flatMap(client.get(`${url}/listings/${id}`), decodeBidCount)
+      assert.strictEqual(bidCount, length, `${url}/listings/${id}`)
+    }
+  }
+})
+
 it.live.skipIf(!Readme.hasTools)(
-  "conserves money, rejects late bids and delivers every event through a deploy and crashes",
+  "conserves money, rejects late bids and delivers every event through deploys and crashes, and restores a backup",
   () =>
     Effect.gen(function*() {
       const readme = yield* Readme.make
@@ -83,14 +96,21 @@ it.live.skipIf(!Readme.hasTools)(
       const first = yield* readme.start("start.ts")
       const load = yield* readme.start("load.ts")
       yield* readme.run("key-1")
-      const [reply, repeated] = (yield* readme.run("key-4")).split("\n")
+      const [reply = "", repeated] = (yield* readme.run("key-4")).split("\n")
       assert.strictEqual(repeated, reply)
       const reordered = `post 8402/listings/$lamp/bids key-4 '{ "amount": 2000, "bidder": "'$bob'" }'`
       assert.strictEqual(yield* readme.type(reordered), `${reply}\n`)
 
       yield* poll(api.totals(), ({ fees }) => fees > 0)
-      readme.applyDiff("src/service/Auctions.ts", "dueVersion")
+      readme.applyDiff("dueVersion")
       yield* readme.run("restart n1")
+
+      const { bids: bidsBeforeBackup } = yield* api.totals()
+      yield* readme.run("effect-raft backup")
+      const { bids: bidsAfterBackup } = yield* api.totals()
+      readme.applyDiff("bidCount: 0")
+      readme.applyDiff("Migration.rename")
+      assert.include(yield* readme.run("8401/listings/$lamp"), reply)
       yield* readme.run("effect-raft state")
 
       yield* readme.type("kill -0 $(cat .data/*.pid)")
@@ -116,6 +136,16 @@ it.live.skipIf(!Readme.hasTools)(
       yield* audit(api, activities)
       const accepted = load.output.stdout.match(/(?<=accepted bid )\S+/g) ?? assert.fail("the load placed no bid")
       assert.includeMembers<string>(activities.filter(Activity.guards.BidPlaced).map(({ bid }) => bid), accepted)
+      const urls = [8401, 8402, 8403].map(url)
+      yield* auditBidCounts(urls, activities.filter(Activity.guards.BidPlaced))
       assert.strictEqual(yield* second.kill("SIGINT"), 0)
+
+      yield* readme.run("effect-raft restore")
+      yield* readme.start("RAFT_CLUSTER")
+      assert.include(yield* readme.run("8403/listings/$lamp"), reply)
+      const { bids } = yield* api.totals()
+      assert.isAtLeast(bids, bidsBeforeBackup)
+      assert.isAtMost(bids, bidsAfterBackup)
+      yield* auditBidCounts(urls, activities.filter(Activity.guards.BidPlaced).slice(0, bids))
     }).pipe(Effect.provide(FetchHttpClient.layer))
 )
