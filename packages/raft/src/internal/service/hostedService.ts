@@ -16,7 +16,7 @@ export interface HostedService extends TimeEdits {
   readonly initial: unknown
   readonly handlers: object
   readonly snapshots: StateCodec
-  readonly migrations?: ReadonlyArray<Entry>
+  readonly migrations?: ReadonlyArray<Entry> | undefined
   /** See `Replicated.LayerOptions`. */
   readonly time?: "cluster" | "date" | undefined
   readonly due: ((state: unknown) => number) | undefined

@@ -12,9 +12,8 @@ import * as Schema from "effect/Schema"
 import { withPlatformConsole } from "./coverage.ts"
 import { Node } from "./machineNode.ts"
 import type { Layers } from "./parts.ts"
-import { running } from "./serviceLists.ts"
+import { running, type Service } from "./serviceLists.ts"
 
-type Service = ReturnType<typeof running>[number]
 type Entry = NonNullable<Service["migrations"]>[number]
 type Step = NonNullable<Entry["steps"]>[number]
 

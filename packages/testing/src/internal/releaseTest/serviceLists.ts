@@ -8,17 +8,20 @@ import { type Layers, typed } from "./parts.ts"
 const empty = Replicated.Service()("effect-raft/Empty", { state: Schema.Null, commands: {}, queries: {} })
   .toLayer(null, {})
 
+export type Service = NonNullable<Replicated.Description["services"]>[number] & { readonly layer: Layers[number] }
+
 const servicesOf = (layers: Layers) =>
   typed(layers).flatMap((layer) =>
     Replicated.describe([empty, layer]).services?.slice(1).map((service) => ({ ...service, layer })) ?? []
   )
 
-export const running = (layers: Layers) => servicesOf(layers).filter(({ isRetired }) => !isRetired)
+export const running = (layers: Layers): ReadonlyArray<Service> =>
+  servicesOf(layers).filter(({ isRetired }) => !isRetired)
 
 export const hasRunning = (layers: Layers): boolean => running(layers).length > 0
 
 /** The running services of `from` that `to` does not list. */
-export const unlisted = (from: Layers, to: Layers) => {
+export const unlisted = (from: Layers, to: Layers): ReadonlyArray<Service> => {
   const listed = servicesOf(to).map(({ id }) => id)
   return running(from).filter(({ id }) => !listed.includes(id))
 }

@@ -82,7 +82,7 @@ export const make = (id: string, entries: ReadonlyArray<Entry>, current: Codec):
     const whole: Step = { _tag: "convert", from: entry.schema, to: current, compute: (state) => state }
     return (stepsOf(entry) ?? [whole]).map((step) => ({ step, version: i + 1, isWhole: step === whole }))
   })
-  return all.flatMap(({ isWhole, step, version }, at) => {
+  return all.flatMap(({ isWhole, step, version }, at): ReadonlyArray<Link> => {
     const remaining = all.slice(at).map((each) => each.step)
     if (step._tag === "convert") return isWhole ? [] : [{ step, version, remaining, hasGrid: false }]
     const later = Arr.takeWhile(remaining.slice(1), ({ _tag }) => _tag !== "convert")
