@@ -1,5 +1,5 @@
 /** The operations whose cost can grow with the number of records in a typed state. */
-import { Effect } from "effect"
+import { Effect, Struct } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -183,10 +183,10 @@ export const typedSize: Table = {
     subjectOf("with SortedMap", "SortedMap", "a `SortedMap`", measureNodes),
     subjectOf("Table indexes", "Table", "a `Table` with two indexes", measureIndexes),
     subjectOf("handwritten indexes", "handwritten", "a `HashMap` and two stored `SortedMap` indexes", measureIndexes),
-    {
-      ...subjectOf("migration", "Table", "steps that rename, compute and remove a field of that `Table`", measureSteps),
-      runsBeside: false
-    },
+    Struct.omit(
+      subjectOf("migration", "Table", "steps that rename, compute and remove a field of that `Table`", measureSteps),
+      ["runsBeside"]
+    ),
     floor
   ]
 }
