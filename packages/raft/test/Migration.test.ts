@@ -39,6 +39,34 @@ describe("steps", () => {
     assert.include(await errorOf(migrate([fill, toCents], stored)), "the stored state lacks total")
   })
 
+  it("move rows into a table that the snapshot predates", async () => {
+    const merge = Migration.set(
+      "items",
+      Items,
+      { state: { items: Items, drafts: Items } },
+      (_, { drafts, items }) => [...drafts].reduce((all, [key, row]) => Table.set(all, key, row), items)
+    )
+    assert.deepEqual(await migrate([merge, Migration.remove("drafts")], { drafts: last.items, total: 200 }), last)
+  })
+
+  it("refuse to skip a computed value inside a field that the snapshot predates", async () => {
+    const fill = (path: string) => Migration.set(path, Int, { state: { total: Int } }, (_, { total }) => total)
+    const layer = layerOf(Schema.Struct({ sum: Item, total: Int }), { sum: { cents: 0 }, total: 0 }, [
+      fill("sum.cents")
+    ])
+    assert.include(await errorOf(restore(layer, { total: 2 })), "the stored state predates sum")
+    assert.deepEqual(await migrate([fill("items.cents")], { total: 2 }), { items: [], total: 2 })
+  })
+
+  it("refuse to drop the undeclared fields of a value that they replace", async () => {
+    const keep = (path: string) => Migration.set(path, Items, { row: { items: Items } }, ({ items }) => items)
+    const shop = { items: [["a", { cents: 1, note: "fragile" }]], total: 0 }
+    const nested = layerOf(Schema.Array(Shop), [], [keep("items")])
+    for (const error of [await errorOf(migrate([keep("items")], shop)), await errorOf(restore(nested, [shop]))]) {
+      assert.match(error, /must declare every stored field of items.*note/)
+    }
+  })
+
   it("convert a stored value that fails a check", async () => {
     const migrated = await migrate(history, { goods: [["a", { price: 0.125 }]], total: 0 })
     assert.deepEqual(migrated, { items: [["a", { cents: 12.5 }]], total: 0 })
@@ -144,6 +172,11 @@ describe("a deployed migrateFrom", () => {
 })
 
 describe("a mistake", () => {
+  it("prints no example value for a field that may have been renamed", async () => {
+    const error = await errorOf(migrate([], { items: [["a", { price: 1, views: 2 }]], total: 0 }))
+    assert.include(error, "row.cents ?? YOUR_VALUE")
+  })
+
   it.each<readonly [string, () => Migration.Migration]>([
     [`has no "itmes". Did you mean "items"?`, () => Migration.remove("itmes.views")],
     [`has no "items.cent". Did you mean "items.cents"?`, () => Migration.rename("items.price", "cent")],
@@ -153,6 +186,7 @@ describe("a mistake", () => {
     [`has no "items:Sold"`, () => Migration.remove("items:Sold.fee")],
     [`still requires "items.cents"`, () => Migration.remove("items.cents")],
     [`"total" has no fields`, () => Migration.remove("total.euros")],
+    [`name without its path: "cents"`, () => Migration.rename("items.price", "items.cents")],
     ["is not a path", () => Migration.remove("items..cents")],
     ["must end with the name of a field", () => Migration.remove("items.*")]
   ])("fails before a node starts: %s", (message, step) => assert.throws(() => shopWith([step()]), message))

@@ -35,6 +35,10 @@ const pathsAfter = (step: FieldStep): ReadonlyArray<Path.Path> => {
 const findMistake = (step: FieldStep, later: ReadonlyArray<Step>, root: StoredShape.Place): string | undefined => {
   for (const path of pathsAfter(step).map((each) => follow(each, later))) {
     if (path === undefined || StoredShape.find(root, path) !== undefined) continue
+    const prefix = `${Path.print(step.parent)}.`
+    if (step._tag === "rename" && step.to.startsWith(prefix)) {
+      return `pass the new name without its path: ${JSON.stringify(step.to.slice(prefix.length))}`
+    }
     const meant = StoredShape.suggest(root, path)
     const hint = meant === undefined ? "" : ` Did you mean ${JSON.stringify(meant)}?`
     return `its stored state has no ${JSON.stringify(Path.print(path))}.${hint} ` +

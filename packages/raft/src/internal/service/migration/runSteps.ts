@@ -59,9 +59,9 @@ const standIn = (name: string, schema: Codec | undefined, { initial, remaining }
   throw predates(name)
 }
 
-const readTopLevel = (fields: Fields, state: Row, context: Context): Reading<unknown> => {
+const readTopLevel = (fields: Fields, state: Row, context: Context, replaced?: string): Reading<unknown> => {
   const standIns = absentIn(fields, state).map((name) => [name, standIn(name, fields[name], context)])
-  return StepInputs.readState(fields, { ...state, ...Object.fromEntries(standIns) })
+  return StepInputs.readState(fields, { ...state, ...Object.fromEntries(standIns) }, replaced)
 }
 
 const encode = (schema: Codec, value: unknown): Reading<unknown> =>
@@ -77,13 +77,29 @@ const copyField = (name: string, from: unknown, row: Row): void => {
 
 /** A top-level value may be a whole table, so it is decoded and encoded in small steps. */
 function* setTopLevel(step: SetStep, state: Row, context: Context): Reading<void> {
-  // A field that the snapshot predates takes today's initial value, which needs no conversion.
-  if (absentIn({ ...step.state, ...step.row }, state).includes(step.name)) return
+  const inputs = { ...step.state, ...step.row }
+  const readsStored = Object.keys(inputs).some((name) => Object.hasOwn(state, name))
+  // A field that the snapshot predates takes today's initial value, unless the step adds stored data to it.
+  if (!readsStored && absentIn(inputs, state).includes(step.name)) return
   const value = step.compute(
-    yield* readTopLevel(step.row, state, context),
-    yield* readTopLevel(step.state, state, context)
+    yield* readTopLevel(step.row, state, context, step.name),
+    yield* readTopLevel(step.state, state, context, step.name)
   )
   copyField(step.name, yield* encode(resultSchemaOf(step), { [step.name]: value }), state)
+}
+
+/** The initial value of a field that the snapshot predates cannot hold what a step computes from stored data. */
+const requireParent = (step: SetStep, state: Row, { hasGrid, initial, remaining }: Context): void => {
+  const [top] = step.parent
+  const [today, ...path] = follow(step.parent, remaining) ?? []
+  if (top?._tag !== "Field" || today?._tag !== "Field" || Object.hasOwn(state, top.name)) return
+  if (!Object.keys(step.state).some((name) => Object.hasOwn(state, name))) return
+  changeEach(initial(today.name), { path, hasGrid }, () => {
+    throw new Error(
+      `the stored state predates ${top.name}, so \`set\` that whole field. To read it in the step, give it its former ` +
+        "initial value with `Schema.withDecodingDefaultKey`"
+    )
+  })
 }
 
 function* changeOf(step: FieldStep, state: unknown, context: Context): Reading<(row: Row) => void> {
@@ -97,8 +113,9 @@ function* changeOf(step: FieldStep, state: unknown, context: Context): Reading<(
       delete row[name]
     }
   }
+  if (isStruct(state)) requireParent(step, state, context)
   const inputs = yield* readTopLevel(step.state, isStruct(state) ? state : {}, context)
-  const [read, codec] = [StepInputs.rowReader(step.row), PartCodec.make(resultSchemaOf(step).ast, "checked")]
+  const [read, codec] = [StepInputs.rowReader(step.row, name), PartCodec.make(resultSchemaOf(step).ast, "checked")]
   // The copy keeps a later step from editing a value that several rows share.
   return (row) => copyField(name, Json.parse(write(codec.encode({ [name]: step.compute(read(row), inputs) }))), row)
 }

@@ -14,7 +14,8 @@ type Row = Readonly<Record<string, unknown>>
 export type Mismatch =
   | { readonly _tag: "Unknown"; readonly path: Path }
   | { readonly _tag: "Renamed"; readonly path: Path; readonly to: string }
-  | { readonly _tag: "Missing"; readonly path: Path; readonly type: AST }
+  /** `mayBeRenamed` means that an unknown field beside it has the same kind of value. */
+  | { readonly _tag: "Missing"; readonly path: Path; readonly type: AST; readonly mayBeRenamed: boolean }
   /** The field has another kind of JSON value. */
   | { readonly _tag: "Retyped"; readonly path: Path; readonly type: AST; readonly stored: Values }
   /** The field's elements have another kind of JSON value. */
@@ -148,8 +149,9 @@ function* inRows(struct: SchemaAST.Objects, rows: ReadonlyArray<Row>, path: Path
     else if (!fits(type, present)) yield { _tag: "Retyped", path: at, type, stored: values }
     else {
       yield* inValues(type, present, at)
+      const mayBeRenamed = !stored.has(source) && unknown.some((other) => fits(type, columnOf(rows, other)))
       // The initial state supplies a top-level field.
-      if ((isAbsent && path.length > 0) || !fits(type, values)) yield { _tag: "Missing", path: at, type }
+      if ((isAbsent && path.length > 0) || !fits(type, values)) yield { _tag: "Missing", path: at, type, mayBeRenamed }
     }
   }
   // Removals come last, so that a `set` can read these fields.
