@@ -97,7 +97,8 @@ const conclude = (
       return draft.trust(handlers)
     }
     case "ServeUnchecked":
-      Migrated.release(draft, index, false)
+      // Members that migrate together confirm each other. Otherwise, each restart of the cluster would wait for hashes.
+      Migrated.release(draft, index, answers.some(({ result }) => result === "EqualUnverified"))
       if (handlers.length > 0) draft.log("Warn", Advice.unchecked(handlers, since))
       return draft.trust(handlers)
   }

@@ -148,6 +148,12 @@ describe.each(
     }, 20_000)
   }
 
+  test("does not repeat the wait of members that have migrated together", function*({ deploy, fees, prepare }) {
+    const hashing = Effect.sleep("60 seconds")
+    yield* Effect.all([...ids.map(prepare), hashing, deploy("right", ...ids), hashing, deploy("right", ...ids)])
+    assert.deepStrictEqual(yield* fees, [6, 6, 6])
+  }, 20_000)
+
   test("fails no request while a member is down if it is right", function*({ bid, fees, prepare, start, stop }) {
     yield* Effect.all([prepare("n3"), stop("n3"), settle])
     for (const id of ["n1", "n2"]) yield* Effect.all([prepare(id), stop(id), start("right", id), bid(id)])
