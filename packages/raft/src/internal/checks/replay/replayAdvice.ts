@@ -23,6 +23,8 @@ export const differs = (services: Names, index: Index): string =>
 
 /** `failure` says why the checkpoint did not load. Its migration moves forward, because alarms are truncated. */
 export const unmigrated = (services: Names, index: Index, failure: string): string => {
+  const step = /Migration\..*, entry \d+ of `migrations`, failed.*/.exec(failure)?.[0]
+  if (step !== undefined) return `the saved state of ${services.join(", ")} cannot be migrated: ${step}`
   const entry = /append to `migrations`: (.*)/.exec(failure)?.[1]
   const detail = entry === undefined ? `. ${unusable(failure)}` : `: ${entry}`
   return `the state schema of ${services.join(", ")} no longer fits the saved state. ` +
