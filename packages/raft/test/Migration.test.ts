@@ -49,13 +49,27 @@ describe("steps", () => {
     assert.deepEqual(await migrate([merge, Migration.remove("drafts")], { drafts: last.items, total: 200 }), last)
   })
 
-  it("refuse to skip a computed value inside a field that the snapshot predates", async () => {
+  it("compute a value inside a field that the snapshot predates", async () => {
     const fill = (path: string) => Migration.set(path, Int, { state: { total: Int } }, (_, { total }) => total)
-    const layer = layerOf(Schema.Struct({ sum: Item, total: Int }), { sum: { cents: 0 }, total: 0 }, [
-      fill("sum.cents")
-    ])
-    assert.include(await errorOf(restore(layer, { total: 2 })), "the stored state predates sum")
+    const scale = Migration.set("sum.fee", Int, { row: { fee: Int } }, ({ fee }) => 100 * fee)
+    const State = Schema.Struct({ sum: Schema.Struct({ cents: Int, fee: Int }), total: Int })
+    const load = (steps: Migrations) =>
+      restore(layerOf(State, { sum: { cents: 0, fee: 100 }, total: 0 }, steps), { total: 2 })
+    assert.deepEqual((await load([scale, fill("sum.cents")])).json, { sum: { cents: 2, fee: 100 }, total: 2 })
+    assert.include(await errorOf(load([fill("sum.cents"), scale])), "the stored state predates sum")
     assert.deepEqual(await migrate([fill("items.cents")], { total: 2 }), { items: [], total: 2 })
+  })
+
+  it("leave an optional top-level field absent", async () => {
+    const fill = Migration.set("sum.cents", Int, { state: { total: Int } }, (_, { total }) => total)
+    const State = Schema.Struct({ sum: Schema.optionalKey(Item), total: Int })
+    const { json } = await restore(layerOf(State, { sum: { cents: 0 }, total: 0 }, [fill]), { total: 2 })
+    assert.deepEqual(json, { total: 2 })
+  })
+
+  it("need no inputs for a table that the snapshot predates", async () => {
+    const fill = Migration.set("items.cents", Int, { state: { total: Int } }, (_, { total }) => total)
+    assert.deepEqual(await migrate([fill, toCents], {}), { items: [], total: 7 })
   })
 
   it("refuse to drop the undeclared fields of a value that they replace", async () => {
@@ -172,6 +186,13 @@ describe("a deployed migrateFrom", () => {
 })
 
 describe("a mistake", () => {
+  it("prints the rename of an optional field", async () => {
+    const Row = Schema.Struct({ note: Schema.optional(Schema.String), rank: Schema.optionalKey(Int) })
+    const layer = layerOf(Schema.Struct({ rows: Schema.Array(Row) }), { rows: [] }, [])
+    const error = await errorOf(restore(layer, { rows: [{}, { memo: "a" }] }))
+    assert.include(error, `: Migration.rename("rows.memo", "note").`)
+  })
+
   it("prints no example value for a field that may have been renamed", async () => {
     const error = await errorOf(migrate([], { items: [["a", { price: 1, views: 2 }]], total: 0 }))
     assert.include(error, "row.cents ?? YOUR_VALUE")

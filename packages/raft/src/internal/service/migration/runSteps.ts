@@ -20,7 +20,7 @@ import * as StoredJson from "./storedJson.ts"
 import { changeEach, isOption, type Keys, printKeys, type Row } from "./storedRows.ts"
 
 /** Returns the JSON of a top-level field of today's initial state, if there is such a field. */
-type InitialField = (name: string) => unknown
+type InitialField = (name: string, only?: "required") => unknown
 
 interface Context extends Link {
   readonly initial: InitialField
@@ -88,18 +88,32 @@ function* setTopLevel(step: SetStep, state: Row, context: Context): Reading<void
   copyField(step.name, yield* encode(resultSchemaOf(step), { [step.name]: value }), state)
 }
 
-/** The initial value of a field that the snapshot predates cannot hold what a step computes from stored data. */
-const requireParent = (step: SetStep, state: Row, { hasGrid, initial, remaining }: Context): void => {
-  const [top] = step.parent
-  const [today, ...path] = follow(step.parent, remaining) ?? []
-  if (top?._tag !== "Field" || today?._tag !== "Field" || Object.hasOwn(state, top.name)) return
-  if (!Object.keys(step.state).some((name) => Object.hasOwn(state, name))) return
-  changeEach(initial(today.name), { path, hasGrid }, () => {
-    throw new Error(
-      `the stored state predates ${top.name}, so \`set\` that whole field. To read it in the step, give it its former ` +
-        "initial value with `Schema.withDecodingDefaultKey`"
-    )
+/** Whether a step converts a value inside this top-level field, which today's initial value has in its final form. */
+const isConverted = (today: string, steps: Link["remaining"]): boolean =>
+  steps.some((step, at) => {
+    if (step._tag !== "set" || !Object.hasOwn(step.row, step.name)) return false
+    const [top] = follow(step.parent.slice(0, 1), steps.slice(at)) ?? []
+    return top?._tag === "Field" && top.name === today
   })
+
+/**
+ * Returns whether the state has the top-level field that the step changes. If the snapshot predates that field, and the
+ * step computes a part of it from stored data, today's initial value is added first.
+ */
+const supplyParent = (step: SetStep, state: Row, { hasGrid, initial, remaining }: Context): boolean => {
+  const [top, ...inner] = step.parent
+  if (top?._tag !== "Field" || Object.hasOwn(state, top.name)) return true
+  const [today, ...path] = follow(step.parent, remaining) ?? []
+  if (today?._tag !== "Field" || !Object.keys(step.state).some((name) => Object.hasOwn(state, name))) return false
+  // An optional field may be absent because a command has deleted it.
+  const value = structuredClone(initial(today.name, "required"))
+  changeEach(value, { path, hasGrid }, () => setField(state, top.name, value))
+  if (!Object.hasOwn(state, top.name)) return false
+  if (Path.print(inner) === Path.print(path) && !isConverted(today.name, remaining)) return true
+  throw new Error(
+    `the stored state predates ${top.name}, so \`set\` that whole field. To read it in the step, give it its former ` +
+      "initial value with `Schema.withDecodingDefaultKey`"
+  )
 }
 
 function* changeOf(step: FieldStep, state: unknown, context: Context): Reading<(row: Row) => void> {
@@ -113,7 +127,6 @@ function* changeOf(step: FieldStep, state: unknown, context: Context): Reading<(
       delete row[name]
     }
   }
-  if (isStruct(state)) requireParent(step, state, context)
   const inputs = yield* readTopLevel(step.state, isStruct(state) ? state : {}, context)
   const [read, codec] = [StepInputs.rowReader(step.row, name), PartCodec.make(resultSchemaOf(step).ast, "checked")]
   // The copy keeps a later step from editing a value that several rows share.
@@ -134,9 +147,12 @@ function* convert(step: ConvertStep, state: unknown, parent: JsonScanner): Readi
 function* apply(state: unknown, context: Context, source: JsonScanner): Reading<unknown> {
   const { hasGrid, step } = context
   if (step._tag === "convert") return yield* convert(step, state, source)
-  if (step._tag === "set" && step.parent.length === 0 && isStruct(state) && !isOption(state)) {
-    yield* setTopLevel(step, state, context)
-    return state
+  if (step._tag === "set" && isStruct(state) && !isOption(state)) {
+    if (step.parent.length === 0) {
+      yield* setTopLevel(step, state, context)
+      return state
+    }
+    if (!supplyParent(step, state, context)) return state
   }
   const change = yield* changeOf(step, state, context)
   changeEach(state, { path: step.parent, hasGrid }, (row, keys) => {

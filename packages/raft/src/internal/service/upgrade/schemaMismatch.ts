@@ -137,8 +137,11 @@ function* inRows(struct: SchemaAST.Objects, rows: ReadonlyArray<Row>, path: Path
   }
   const stored = new Set(rows.flatMap((row) => Object.keys(row)))
   const unknown = record === undefined ? [...stored].filter((name) => !fields.has(name)) : []
-  const missing = [...fields].filter(([name, type]) => !stored.has(name) && isRequired(type)).map(([name]) => name)
-  const [from, to] = unknown.length === 1 && missing.length === 1 ? [...unknown, ...missing] : []
+  const absent = [...fields].filter(([name]) => !stored.has(name))
+  const required = absent.filter(([, type]) => isRequired(type))
+  const alike = absent.filter(([, type]) => unknown.some((name) => fits(type, columnOf(rows, name))))
+  const targets = (required.length > 0 ? required : alike).map(([name]) => name)
+  const [from, to] = unknown.length === 1 && targets.length === 1 ? [...unknown, ...targets] : []
   if (from !== undefined && to !== undefined) yield { _tag: "Renamed", path: fieldAt(path, from), to }
   for (const [name, type] of fields) {
     const [source, at] = [name === to ? from ?? name : name, fieldAt(path, name)]
