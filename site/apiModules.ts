@@ -17,11 +17,11 @@ const transport = within("@effect-raft/transport")
 /** What most applications use. */
 export const front: Topics = {
   Nodes: ["@effect-raft/node/RaftNode", ...core("Raft", "RaftError", "RaftConfig", "Logging")],
-  "Typed services": core("Replicated", "Table", "SortedMap", "ReplicatedRef"),
+  "Typed services": core("Replicated", "Table", "Migration", "SortedMap", "ReplicatedRef"),
   "Background work": [...core("QueueWorker", "ReplicatedCron", "Outbox", "Locks"), "@effect-raft/stores"],
   SQL: ["@effect-raft/sql", ...sql("SqlQueue", "DrizzlePromise", "Kysely")],
   Network: transport("TcpTransport", "ClientRoute", "WatchRoute", "MetricsRoute"),
-  Testing: testing("TestCluster", "ReleaseTest")
+  Testing: [...testing("TestCluster", "ReleaseTest"), "@effect-raft/node/Rehearsal"]
 }
 
 /** What an application needs to replace a component, or to build its own tools. */

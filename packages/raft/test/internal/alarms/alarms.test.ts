@@ -59,7 +59,15 @@ describe("a command that throws", () => {
         const [alarm = "", ...more] = yield* alarmsOf(nodes, "n1")
         assert.match(alarm, /^command: command test\/Work\.Do in entry \d+ threw; .* unhandled case: that$/)
         assert.deepStrictEqual(more, [])
-        assert.deepStrictEqual(yield* metrics, ["disk 0", "command 1", "state 0", "room 0", "stuck 0", "replay 0"])
+        assert.deepStrictEqual(yield* metrics, [
+          "disk 0",
+          "command 1",
+          "state 0",
+          "room 0",
+          "stuck 0",
+          "replay 0",
+          "deadline 0"
+        ])
 
         for (const id of ["n1", "n2", "n3"]) yield* restart(nodes, id)
         yield* TypedNodes.propose(nodes, work("this"))
