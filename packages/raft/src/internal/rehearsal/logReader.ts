@@ -1,0 +1,84 @@
+/** Feeds log entries to a `Lockstep` through the node's own deduplication, cluster time and capabilities. */
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { constVoid } from "effect/Function"
+import * as Stream from "effect/Stream"
+import * as Entries from "../../Entries.ts"
+import { StateMachine } from "../../StateMachine.ts"
+import * as EntryFormat from "../commands/entryFormat.ts"
+import { SessionStateMachine } from "../commands/sessions/sessionStateMachine.ts"
+import type { SessionTable } from "../commands/sessions/sessionTable.ts"
+import { lineOf } from "../primitives/defects.ts"
+import { EngineClock } from "../primitives/engineClock.ts"
+import { printable, RehearsalError } from "./findings.ts"
+import type { Lockstep } from "./lockstep.ts"
+
+/** A batch ends at each change of the time, and slicing costs as much as the slice is long. */
+const maxBatch = 64
+
+/** Only the first entry of a batch can change the capabilities. */
+const enabledAt = (batch: Entries.Entries): ReadonlyArray<string> =>
+  Entries.kindAt(batch, batch.first) === Entries.Kind.marked
+    ? EntryFormat.decode(Entries.payloadAt(batch, batch.first))?.agreed ?? []
+    : []
+
+export const notDeployed = (reason: string): RehearsalError =>
+  new RehearsalError({
+    message: printable(`the data is not from the services given as the deployed version: ${reason}`)
+  })
+
+/** Returns a function that applies entries. `onApplied` receives the last index of each batch. */
+export const make = Effect.fnUntraced(
+  function*(lockstep: Lockstep, sessionTable: SessionTable, onApplied: (index: number) => void) {
+    const { findings, next, old } = lockstep
+    let index = 0
+    // This state machine supports whatever the log enables, because each release checks the capabilities itself.
+    const abilities = [...sessionTable.agreed]
+    const machine = StateMachine.of({
+      abilities,
+      apply: (commands) => Effect.forEach(commands, (command) => lockstep.apply(command)),
+      agree: () => lockstep.agree(),
+      due: () => Math.min(old.due(), next.due()),
+      wake: (now) => void lockstep.wake(now, index),
+      read: () => Effect.void,
+      snapshot: Effect.succeed(Stream.empty),
+      restore: () => Effect.void
+    })
+    const log = new SessionStateMachine({
+      machine,
+      sessionTable,
+      forwarding: {
+        applied: constVoid,
+        discardReplies: constVoid,
+        restored: constVoid,
+        setDue: constVoid,
+        timeAdvanced: constVoid
+      },
+      feed: undefined,
+      queryTime: { advance: constVoid, setDue: constVoid, now: 0 },
+      clock: new EngineClock(yield* Clock.Clock),
+      context: Context.empty()
+    })
+    const failed = (cause: unknown) =>
+      new RehearsalError({ message: printable(`the log cannot be replayed from entry ${index}: ${lineOf(cause)}`) })
+    return Effect.fnUntraced(function*(entries: Entries.Entries) {
+      const end = Entries.last(entries)
+      for (index = entries.first; index <= end;) {
+        const batch = Entries.slice(entries, index, Math.min(end, index + maxBatch))
+        abilities.push(...enabledAt(batch).filter((each) => !abilities.includes(each)))
+        const { blockedReason = lockstep.foreign, last } = yield* Effect.suspend(() => log.apply(batch)).pipe(
+          Effect.catchDefect((cause) => Effect.fail(failed(cause)))
+        )
+        if (blockedReason !== undefined) return yield* notDeployed(blockedReason)
+        if (old.list.missingDue !== undefined) {
+          findings.note(
+            "Some deadlines were skipped, because the log names a `dueVersion` that the deployed version lacks."
+          )
+        }
+        onApplied(last)
+        index = last + 1
+      }
+    })
+  }
+)

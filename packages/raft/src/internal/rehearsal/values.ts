@@ -1,0 +1,79 @@
+/** Converts, compares and prints single values of two versions of a schema. */
+import * as DateTime from "effect/DateTime"
+import { memoize } from "effect/Function"
+import * as Predicate from "effect/Predicate"
+import * as Redacted from "effect/Redacted"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import * as Placeholders from "../primitives/placeholders.ts"
+import * as RedactedJson from "../service/codec/redactedJson.ts"
+import { isObject } from "../service/codec/schema/shape.ts"
+import { lossless } from "../service/codec/uncheckedCodec.ts"
+import * as StateHash from "../service/determinism/stateHash.ts"
+import { tryOr } from "../service/resourceErrors.ts"
+
+type AST = SchemaAST.AST
+
+export type Typed = readonly [ast: AST, value: unknown]
+
+/** A value is encoded as a field, because its schema may omit it or supply a default. */
+const fieldOf = memoize((type: AST) => {
+  const ast = new SchemaAST.Objects([new SchemaAST.PropertySignature("value", type)], [])
+  return { ast, ...lossless(Schema.make<Schema.Codec<unknown, unknown>>(ast)), hash: StateHash.make(ast) }
+})
+
+const wrap = (ast: AST, value: unknown) => value === undefined && SchemaAST.isOptional(ast) ? {} : { value }
+
+/** Throws if `to` cannot read what `from` stores. */
+export const convert = (from: AST, to: AST, value: unknown): unknown =>
+  from === to ? value : Object(fieldOf(to).decode(fieldOf(from).encode(wrap(from, value)))).value
+
+/** The value of a field that a stored struct lacks. Throws if the field is required. */
+export const defaultOf = (ast: AST): unknown => Object(fieldOf(ast).decode({})).value
+
+const isUtc = (value: unknown): value is DateTime.Utc => DateTime.isDateTime(value) && DateTime.isUtc(value)
+
+/** A quick test for the most common values, which needs no schema. */
+export const isIdentical = (one: unknown, other: unknown): boolean =>
+  Object.is(one, other) ||
+  (isUtc(one) && isUtc(other) && DateTime.toEpochMillis(one) === DateTime.toEpochMillis(other))
+
+/** Whether the divergence check takes two values to be equal. */
+export const isSame = (ast: AST, one: unknown, other: unknown): boolean => {
+  const hash = (value: unknown) => String([...fieldOf(ast).hash({ value })].at(-1))
+  return one === other || (isObject(one) && isObject(other) && hash(one) === hash(other))
+}
+
+export const hasSecret = (ast: AST): boolean => RedactedJson.hiding(ast) !== ast
+
+export const show = ([ast, value]: Typed): string =>
+  value === undefined ? "nothing" : tryOr(
+    () => JSON.stringify(Object(RedactedJson.encode(fieldOf(ast), { value })).value) ?? "nothing",
+    "(unprintable)"
+  )
+
+/** Prints both values. A secret of either version is hidden in both. */
+export const showBoth = (was: Typed, is: Typed): readonly [string, string] => {
+  const print = (own: Typed, [other]: Typed) =>
+    own[1] !== undefined && hasSecret(other) && !hasSecret(own[0]) ? Placeholders.secret : show(own)
+  return [print(was, is), print(is, was)]
+}
+
+/** Hides the `Redacted` values of `sources` in a text, because a handler may have unwrapped and quoted them. */
+export const withoutSecrets = (text: string, sources: ReadonlyArray<Typed>): string => {
+  const quoted = new Set<string>()
+  const visit = (value: unknown, isSecret: boolean): void => {
+    if (Redacted.isRedacted(value)) return visit(Redacted.value(value), true)
+    if (ArrayBuffer.isView(value)) return
+    if (isObject(value)) {
+      for (const part of Predicate.isIterable(value) ? value : Object.values(value)) visit(part, isSecret)
+    } else if (isSecret && value !== "") {
+      const forms = [String(value), JSON.stringify(String(value)).slice(1, -1)]
+      for (const form of forms) if (text.includes(form)) quoted.add(form)
+    }
+  }
+  for (const [ast, value] of sources) if (hasSecret(ast)) visit(value, false)
+  return [...quoted].toSorted((one, other) => other.length - one.length)
+    .reduce((parts, secret) => parts.flatMap((part) => part.split(secret)), text.split(Placeholders.secret))
+    .join(Placeholders.secret)
+}
