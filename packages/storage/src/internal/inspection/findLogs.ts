@@ -49,15 +49,21 @@ export const filesIn = (path: string): ReadonlyArray<Log> => {
   }]
 }
 
-const ownerOf = (path: string) =>
+const rowsIn = (path: string, sql: string) =>
   ifReadable(() => {
     const view = new ReadOnlyView(path)
     try {
-      return MetadataRows.ownerIn(view.run([{ sql: Tables.findFacts.sql, values: [] }])[0] ?? [])?.node
+      return view.run([{ sql, values: [] }])[0]
     } finally {
       view.close()
     }
-  })
+  }) ?? []
+
+const ownerOf = (path: string) => ifReadable(() => MetadataRows.ownerIn(rowsIn(path, Tables.findFacts.sql))?.node)
+
+/** Whether the file is a database of `@effect-raft/sql`, which may share a directory with the log. */
+export const isSqlDatabase = (path: string): boolean =>
+  rowsIn(ifReadable(() => realPathOf(path)) ?? path, Tables.findSqlTable.sql).length > 0
 
 /**
  * Opens only a log with SQLite, which may create files beside a database. A log that this process has open is never

@@ -32,7 +32,10 @@ const hasLog = Effect.fnUntraced(function*(directory: string) {
   return (yield* (yield* Disk).list(directory)).some((name) => SnapshotNames.parse(name) !== undefined)
 }, Effect.orElseSucceed(() => false))
 
-const hasLogDatabase = (directory: string) => FindLogs.databasesIn(directory, () => true, true).length > 0
+/** A SQL database is not read as a plain file, which would release the locks that this process may hold on it. */
+const mayBeLog = (path: string) => !existsSync(lockOf(path)) || !FindLogs.isSqlDatabase(path)
+
+const hasLogDatabase = (directory: string) => FindLogs.databasesIn(directory, mayBeLog, true).length > 0
 
 /**
  * The absolute path of the storage that a user means by `path`. `RaftNode` keeps its log in the subdirectory `raft`.
@@ -83,7 +86,8 @@ export const databaseAt = Effect.fnUntraced(function*(path: string) {
   // Snapshot files indicate a `FileStorage` that has lost its log. A database next to them belongs to the state
   // machine.
   if (names.some((name) => SnapshotNames.parse(name) !== undefined)) return undefined
-  const found = names.filter((name) => name.endsWith(".db") || names.includes(lockOf(name))).sort()
+  const all = names.filter((name) => name.endsWith(".db") || names.includes(lockOf(name))).sort()
+  const found = all.length > 1 ? all.filter((name) => !FindLogs.isSqlDatabase(join(path, name))) : all
   const [only, ...others] = found
   if (only === undefined) return undefined
   if (others.length === 0) return join(path, only)
