@@ -4,3 +4,4 @@
  * @since 0.6.0
  */
 export * as RaftNode from "./RaftNode.ts"
+export * as Rehearsal from "./Rehearsal.ts"
