@@ -12,6 +12,7 @@ import { locate, type Mutant } from "./Mutant.ts"
 import { outcomes } from "./outcomes.ts"
 import { parts } from "./parts.ts"
 import { reads } from "./reads.ts"
+import { rehearsals } from "./rehearsals.ts"
 import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
 import { shutdown } from "./shutdown.ts"
@@ -35,6 +36,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...outcomes,
   ...durability,
   ...releases,
+  ...rehearsals,
   ...states,
   ...dates,
   ...deadlines,
