@@ -3,4 +3,4 @@
  *
  * @since 0.7.0
  */
-export { withDefault, withRequired } from "../internal/hosting/serviceNode.ts"
+export { isListed, withDefault, withRequired } from "../internal/hosting/serviceNode.ts"
