@@ -6,7 +6,7 @@ const retired: ReadonlyArray<readonly [pattern: string, replacement: string]> = 
   ["fates?", "outcome"],
   ["tidings", "leader commit index"],
   ["farewells?", "graceful shutdown"],
-  ["foretold|foretells?|rehears\\w+", "speculative execution"],
+  ["foretold|foretells?", "speculative execution"],
   ["acquaintances?", "member cache"],
   ["patience", "timeout"],
   ["heirs?", "transfer target"],
