@@ -19,7 +19,7 @@ import * as RehearsalHistory from "./internal/rehearsalHistory.ts"
 export { type Problem, type Progress, RehearsalError, type Report } from "effect-raft/shared/Rehearse"
 
 /**
- * The layer of one service, or the list that you pass to `RaftNode.layer`.
+ * The layer of one service, or the list that you pass to `RaftNode.layer`. SQL and the stores may be left out.
  *
  * @category models
  * @since 0.10.0
@@ -62,7 +62,7 @@ export const run = (
   options: Options
 ): Effect.Effect<Rehearse.Report, Rehearse.RehearsalError> =>
   Effect.gen(function*() {
-    const [deployed, next] = [HostedServices.of(Arr.ensure(before)), HostedServices.of(Arr.ensure(after))]
+    const [deployed, next] = HostedServices.rehearsed(Arr.ensure(before), Arr.ensure(after))
     const { current, history } = yield* open(options)
     const report = yield* Rehearse.run(deployed, next, current, options.onProgress)
     if (history === undefined) return report

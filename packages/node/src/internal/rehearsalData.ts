@@ -20,6 +20,9 @@ export interface Opened {
 /** With this many entries after the current snapshot, earlier ones are not worth a second pass. */
 const enoughEntries = 1000
 
+/** The most entries of that pass. An archive may hold many more. */
+const maxHistoryEntries = 100_000
+
 const refuse = (message: string) => new RehearsalError({ message })
 
 const statsOf = Effect.fnUntraced(function*(path: string) {
@@ -53,7 +56,7 @@ const dataFrom = (
   if (snapshot !== undefined && last - index < enoughEntries) {
     skipped.push(
       `A snapshot has replaced the entries up to ${index}, and the log ends at ${last}. ` +
-        "To compare more commands, rehearse later or raise `snapshotsKept`."
+        "To compare more commands, rehearse after further traffic."
     )
   }
   if (snapshot?.isSuspect === true) skipped.push("This node's snapshot may hold a diverged state.")
@@ -64,9 +67,11 @@ const dataFrom = (
 const historyOf = (retained: RetainedLog.RetainedLog): Opened["history"] => {
   const { log, snapshots } = retained
   // Every snapshot drops the first entry. That is never a command, so the initial state still precedes the rest.
-  const starts = log.boundary.index <= 1 ? [undefined, ...snapshots] : snapshots
-  const start = starts.findLast((each) => log.last - (each?.index ?? 0) >= enoughEntries) ?? starts[0]
-  return start === snapshots.at(-1) ? undefined : dataFrom(retained, start)
+  const starts = (log.boundary.index <= 1 ? [undefined, ...snapshots] : snapshots)
+    .map((snapshot) => ({ snapshot, entries: log.last - (snapshot?.index ?? 0) }))
+    .filter(({ entries }) => entries <= maxHistoryEntries)
+  const start = starts.findLast(({ entries }) => entries >= enoughEntries) ?? starts[0]
+  return start === undefined || start.snapshot === snapshots.at(-1) ? undefined : dataFrom(retained, start.snapshot)
 }
 
 export const inDirectory = Effect.fnUntraced(function*(path: string) {
