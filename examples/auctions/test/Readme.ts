@@ -8,17 +8,19 @@ import { delimiter, dirname, join } from "node:path"
 import { temporaryDirectory } from "../../../packages/storage/test/temporaryDirectory.ts"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import { author, commitAs } from "../../../test/fixtures/git.ts"
 import { programOf } from "../../../test/fixtures/programs.ts"
 
 const example = join(import.meta.dirname, "..")
 const documentedPorts = ["7401", "7402", "7403", "8400", "8401", "8402", "8403"]
 
-export const hasTools = ["bash", "curl", "jq"].every((program) => spawnSync(program, ["--version"]).status === 0)
+export const hasTools = ["bash", "curl", "git", "jq"].every((program) => spawnSync(program, ["--version"]).status === 0)
 
 /** Starts a script in its own process group, which `kill` ends as a whole. */
 const shell = Effect.fn(function*(script: string, cwd: string) {
   const env = {
     ...process.env,
+    ...author,
     PATH: [dirname(process.execPath), process.env["PATH"]].join(delimiter),
     NODE_COMPILE_CACHE: join(cwd, "cache"),
     RAFT_ELECTION_TIMEOUT: `${busyMachine.electionTimeout} ms`,
@@ -53,6 +55,7 @@ export const make = Effect.gen(function*() {
   for (const name of ["src", "package.json"]) cpSync(join(example, name), join(directory, name), { recursive: true })
   symlinkSync(join(example, "node_modules"), join(directory, "node_modules"))
   for (const file of globSync("src/*.ts", { cwd: directory })) write(file, onFreePorts(read(file)))
+  commitAs(directory, "deployed")
   write("session", "")
 
   const readme = onFreePorts(readFileSync(join(example, "README.md"), "utf8"))
@@ -94,6 +97,7 @@ export const make = Effect.gen(function*() {
     start: (text: string) => shell(`exec ${blockWith(text)}`, directory),
     run: (text: string) => type(blockWith(text)),
     type: (script: string) => type(onFreePorts(script)),
+    blockWith,
     applyDiff,
     edit
   }

@@ -86,6 +86,22 @@ const auditBidCounts = Effect.fn(function*(urls: ReadonlyArray<string>, bids: Re
   }
 })
 
+/** The counts, times and examples of a report vary between runs. */
+const outlineOf = (report: string) =>
+  report.replaceAll(/\n? +/g, " ").replace(/\(\d+ cases?\) Example: .* becomes \d+/, "").split("\n\n").slice(0, 2)
+
+const rehearseFee = Effect.fn(function*(readme: Effect.Success<typeof Readme.make>) {
+  readme.applyDiff("feePercent: 8")
+  const report = yield* readme.run("Do not deploy")
+  assert.deepStrictEqual(outlineOf(report), outlineOf(readme.blockWith("Found 1 problem")))
+  readme.applyDiff("+    dueVersion")
+  yield* readme.run("Found no problems")
+  yield* readme.type("git commit -m fee src")
+})
+
+const rehearseOnBackup =
+  "npx effect-raft rehearse HEAD src/service/Auctions.ts --backup .data/before.backup # does not roll back"
+
 it.live.skipIf(!Readme.hasTools)(
   "conserves money, rejects late bids and delivers every event through deploys and crashes, and restores a backup",
   () =>
@@ -102,7 +118,9 @@ it.live.skipIf(!Readme.hasTools)(
       assert.strictEqual(yield* readme.type(reordered), `${reply}\n`)
 
       yield* poll(api.totals(), ({ fees }) => fees > 0)
-      readme.applyDiff("dueVersion")
+      // The rehearsal reads the log of n1, which has the sale once n1 has answered a query.
+      yield* readme.type("get 8401/totals")
+      yield* rehearseFee(readme)
       yield* readme.run("restart n1")
 
       const { bids: bidsBeforeBackup } = yield* api.totals()
@@ -110,6 +128,7 @@ it.live.skipIf(!Readme.hasTools)(
       const { bids: bidsAfterBackup } = yield* api.totals()
       readme.applyDiff("bidCount: 0")
       readme.applyDiff("Migration.rename")
+      yield* readme.type(rehearseOnBackup)
       assert.include(yield* readme.run("8401/listings/$lamp"), reply)
       yield* readme.run("effect-raft state")
 

@@ -18,6 +18,8 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 
 const program = Effect.map(run(process.argv.slice(2)), (code) => {
   process.exitCode = code === 0 && writeError !== undefined ? 1 : code
+  // This command imports the application's modules, whose timers and connections would keep the process alive.
+  if (process.argv[2] === "rehearse") process.stdout.write("", () => process.stderr.write("", () => process.exit()))
 })
 
 NodeRuntime.runMain(Effect.provide(program, NodeServices.layer))

@@ -4,15 +4,10 @@ import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
+import { commitAs, git } from "../../../test/fixtures/git.ts"
 import { programOf } from "../../../test/fixtures/programs.ts"
 import * as CopyRelease from "../src/internal/release/copyRelease.ts"
 import { temporary } from "./Directory.ts"
-
-const author = { GIT_AUTHOR_NAME: "a", GIT_AUTHOR_EMAIL: "a@b", GIT_COMMITTER_NAME: "a", GIT_COMMITTER_EMAIL: "a@b" }
-
-const git = (directory: string, ...args: ReadonlyArray<string>): string =>
-  execFileSync("git", args, { cwd: directory, encoding: "utf8", env: { ...process.env, ...author }, stdio: "pipe" })
-    .trim()
 
 const write = (directory: string, files: Readonly<Record<string, string>>): void => {
   for (const [name, text] of Object.entries(files)) {
@@ -28,11 +23,8 @@ const repository = Effect.fnUntraced(function*(
   tag = "v12"
 ) {
   const root = realpathSync(yield* temporary)
-  git(root, "init", "--quiet")
-  write(root, { ".gitignore": "node_modules\n", ...before })
-  git(root, "add", ".")
-  git(root, "commit", "--quiet", "-m", "before")
-  git(root, "tag", tag)
+  write(root, before)
+  commitAs(root, tag)
   write(root, after)
   git(root, "commit", "--quiet", "-am", "after")
   return root

@@ -1,6 +1,6 @@
 /** Checks out an older version of a project alongside the working tree. */
 import * as Effect from "effect/Effect"
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join, relative } from "node:path"
 import { nothingChanged } from "../terminal/failure.ts"
 import * as GitRepository from "./gitRepository.ts"
@@ -74,8 +74,12 @@ export const make = Effect.fnUntraced(function*(name: string, directory: string)
   const built = InstalledPackages.linkAll(root, folder)
   if (known !== hash) TsconfigPaths.resolveAll(folder)
   writeFileSync(join(folder, marker), hash)
-  return { folder: yield* forProject(projectOf(directory, root), { root, folder, name }), hash, built }
+  const project = yield* forProject(projectOf(directory, root), { root, folder, name })
+  return { name, root, hash, checkout: realpathSync(folder), folder: project, built }
 })
+
+/** `checkout` is the older version of the repository's `root`, and `folder` that of the current project. */
+export type Release = Effect.Success<ReturnType<typeof make>>
 
 /**
  * Returns the project's directory in the checkout. If the project is in a subdirectory such as `app`, creates and

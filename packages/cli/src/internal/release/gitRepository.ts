@@ -1,6 +1,8 @@
 /** Reads a git repository by running git without a shell. */
+import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import { spawnSync } from "node:child_process"
+import { normalize } from "node:path"
 import { nothingChanged } from "../terminal/failure.ts"
 import { commandLine } from "../terminal/shellQuote.ts"
 
@@ -75,4 +77,11 @@ export const extract = Effect.fnUntraced(function*(
   const input = files.map((file) => `${file}\0`).join("")
   yield* git([...all, "checkout-index", "-z", "--stdin", `--prefix=${folder}/`], { ...options, input })
   return files
+})
+
+/** Maps each tracked file that was renamed since the commit to its former path. Paths are relative to the root. */
+export const renamesSince = Effect.fnUntraced(function*({ hash, root }: Commit) {
+  const args = ["diff-index", "--find-renames", "--diff-filter=R", "--name-status", "-z", hash, "--"]
+  const renames = Arr.chunksOf((yield* git(args, { directory: root })).split("\0").slice(0, -1), 3)
+  return new Map(renames.map(([, from = "", to = ""]) => [normalize(to), normalize(from)]))
 })

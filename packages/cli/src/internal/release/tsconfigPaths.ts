@@ -4,7 +4,7 @@
  * Test runners resolve aliases with the working tree's configuration, so the old code would import current files.
  */
 import { createPathsMatcher, getTsconfig } from "get-tsconfig"
-import { existsSync, globSync, lstatSync, readFileSync, writeFileSync } from "node:fs"
+import { existsSync, globSync, lstatSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { dirname, join, relative } from "node:path"
 import { isInside } from "./containment.ts"
 
@@ -27,18 +27,22 @@ const suffixes = [
   "/index.js"
 ]
 
-const isFile = (path: string): boolean =>
-  suffixes.some((suffix) => existsSync(path + suffix)) || existsSync(path.replace(/\.([cm]?)js(x?)$/, ".$1ts$2"))
+/** Finds the file that an import of `path` means to TypeScript, for which `./a.js` is `./a.ts` if that exists. */
+export const sourceAt = (path: string): string | undefined =>
+  [path.replace(/\.([cm]?)js(x?)$/, ".$1ts$2"), ...suffixes.map((suffix) => path + suffix)]
+    .find((file) => existsSync(file) && statSync(file).isFile())
 
-/** Returns a memoized function that finds the `paths` matcher for a directory. */
-const matchers = (release: string) => {
+const isFile = (path: string): boolean => existsSync(path) || sourceAt(path) !== undefined
+
+/** Returns a memoized function that finds the `paths` matcher for a directory within `root`. */
+export const matchers = (root: string) => {
   const known = new Map<string, Matcher | undefined>()
   const cache = new Map()
   return (folder: string): Matcher | undefined => {
     if (known.has(folder)) return known.get(folder)
     const found = getTsconfig(folder, "tsconfig.json", cache)
-    const isInCheckout = found !== null && !relative(release, found.path).startsWith("..")
-    const matcher = isInCheckout ? createPathsMatcher(found) ?? undefined : undefined
+    const isWithinRoot = found !== null && !relative(root, found.path).startsWith("..")
+    const matcher = isWithinRoot ? createPathsMatcher(found) ?? undefined : undefined
     known.set(folder, matcher)
     return matcher
   }

@@ -1,0 +1,75 @@
+/** Runs `effect-raft rehearse` as a process, in a repository. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { renameSync, symlinkSync } from "node:fs"
+import { join } from "node:path"
+import { git } from "../../../../../test/fixtures/git.ts"
+import { programOf } from "../../../../../test/fixtures/programs.ts"
+import { temporary } from "../../Directory.ts"
+import * as Project from "./Project.ts"
+
+const project = Effect.map(temporary, (directory) => {
+  symlinkSync(
+    join(import.meta.dirname, "../../../../../examples/auctions/node_modules"),
+    join(directory, "node_modules")
+  )
+  const made = Project.make(directory, [process.execPath, programOf("effect-raft")])
+  const exits = (code: number, line: string) => {
+    const result = made.run(line)
+    assert.strictEqual(result.status, code, result.stdout + result.stderr)
+    return result
+  }
+  return { ...made, exits }
+})
+
+it.live("passes unchanged code, and reports an edited helper as JSON although the application prints", () =>
+  Effect.gen(function*() {
+    const { exits, write } = yield* project
+    assert.include(exits(0, "rehearse v12 src/Shop.ts --directory data").stdout, "Compared 3 calls")
+    write({
+      "src/fee.ts": `import terms from "./rates.json"\nexport const fee = terms.fee`,
+      "src/rates.json": `{"fee":6}`
+    })
+    const { stderr, stdout } = exits(1, "rehearse v12 src/Shop.ts --directory data --json")
+    assert.nestedInclude(JSON.parse(stdout), { "problems[0].service": "app/Shop" })
+    assert.include(stderr, "loaded")
+  }))
+
+it.live("finds the deployed services when modules are new, renamed or replaced by a list", () =>
+  Effect.gen(function*() {
+    const { directory, exits, write } = yield* project
+    renameSync(join(directory, "src/Shop.ts"), join(directory, "src/Store.ts"))
+    write({
+      "src/Cafe.ts": `${Project.imports("./fee")}${Project.service("Cafe")}\nexport default Cafe.layer`,
+      "src/all.ts": `import { Bar, Shop } from "./Store"\nexport { Bar }\nexport const all = [Shop.layer, Bar.layer]`
+    })
+    assert.include(exits(2, "rehearse v12 src/Store.ts --directory data").stderr, "--deployed")
+    assert.include(
+      exits(0, "rehearse v12 src/all.ts --deployed src/Shop.ts --directory data").stdout,
+      " all in src/all.ts"
+    )
+    git(directory, "add", "src")
+    const { stdout } = exits(0, "rehearse v12 src/Store.ts src/Cafe.ts --directory data")
+    assert.include(stdout, "Deployed: Shop, Bar in src/Shop.ts of v12\n")
+  }))
+
+it.live("exits with 2 and names the cause when it cannot run", () =>
+  Effect.gen(function*() {
+    const { exits, write } = yield* project
+    const errorOf = (line: string) => exits(2, `rehearse ${line}`).stderr
+    assert.include(errorOf("v12 src/Shop.ts"), "either --directory or --backup")
+    assert.include(errorOf("v13 src/Shop.ts --directory data"), "no tag or commit v13")
+    assert.include(errorOf("v12 src/Shpo.ts --directory data"), "no module src/Shpo.ts")
+    assert.include(errorOf("v12 src/fee.ts --directory data"), "src/fee.ts exports no service")
+    assert.include(errorOf("v12 src/Shop.ts --directory missing"), "missing")
+    for (
+      const [source, expected] of [
+        [`throw new Error("no \\u001b[2J key")`, "src/Shop.ts failed to load: no \\u001b[2J key"],
+        ["const = 1", "fee.ts:2"],
+        ["process.exit(0)", "ended the process"]
+      ] as const
+    ) {
+      write({ "src/fee.ts": `export const fee = 5\n${source}` })
+      assert.include(errorOf("v12 src/Shop.ts --directory data"), expected)
+    }
+  }))
