@@ -15,3 +15,13 @@ import * as Context from "effect/Context"
 export const SnapshotCapabilities = Context.Reference<() => ReadonlyArray<string>>("effect-raft/SnapshotCapabilities", {
   defaultValue: () => () => []
 })
+
+export {
+  /**
+   * Whether a node supports a recorded capability that its state machine does not list.
+   *
+   * @category predicates
+   * @since 0.10.0
+   */
+  isImplied
+} from "../internal/primitives/serviceCapabilities.ts"

@@ -38,7 +38,7 @@ const checksIn = (root: SchemaAST.AST) => {
 }
 
 /** Reads the limits of Effect's built-in checks, and adds `extra`. */
-const limitsOf = (root: SchemaAST.AST, extra: ReadonlyArray<number> = []): Boundaries => {
+export const limitsOf = (root: SchemaAST.AST, extra: ReadonlyArray<number> = []): Boundaries => {
   const found: Boundaries = { numbers: new Set(extra), bigints: new Set(), lengths: new Set(extra) }
   for (const { id, payload } of checksIn(root)) {
     const target = /Length|Size|Properties|CodePoints/.test(String(id)) ? found.lengths : found.numbers

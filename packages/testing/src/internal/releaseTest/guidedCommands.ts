@@ -8,14 +8,15 @@
 import type { Description } from "effect-raft/Replicated"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
-import * as Schema from "effect/Schema"
+import { Candidates, type Options } from "./candidates.ts"
 import { Node, timeAfter } from "./machineNode.ts"
+import { NodePair } from "./nodePair.ts"
 import { type Applied, Observer } from "./observer.ts"
-import { PayloadVariants } from "./payloadVariants.ts"
 import { type Choices, delays, type Payloads, pick, type Samples, type Step } from "./randomCommands.ts"
 import { isSuccess } from "./replies.ts"
-import { capabilitiesOf, type Versions } from "./upgrade.ts"
+import { capabilitiesOf, type Outcome, type Versions } from "./upgrade.ts"
 import { ValuePool } from "./valuePool.ts"
+import { furthest } from "./values/nearDates.ts"
 
 /** The number of payloads to try for one command. */
 const maxTrials = 24
@@ -31,6 +32,12 @@ const untriedShare = 0.2
 
 /** The share of the steps that may have a delay. It is low, because an order may expire before it is paid. */
 const delayedShare = 0.3
+
+/** The same share in a varied sequence, whose near dates would otherwise pass before anything depends on them. */
+const variedDelayedShare = 0.1
+
+/** How often a varied sequence waits at its end. */
+const maxDeadlines = 6
 
 /** The mixed-version phase, or the time after the upgrade. */
 interface Phase {
@@ -51,22 +58,21 @@ interface Running extends Phase {
 
 class Generator {
   readonly steps: Array<Step> = []
+  readonly outcomes: Array<Outcome> = []
   private now = 0
   /** How often each command has changed the state. */
   private readonly changes = new Map<string, number>()
   private followUps = 0
-  private readonly variants = new Map<Schema.Top, PayloadVariants>()
   private readonly pool: ValuePool
+  private readonly candidates: Candidates
   private readonly random: Random.Random
-  private readonly payloads: Payloads
-  private readonly isAdmitted: (step: Step) => boolean
+  private readonly delayedShare: number
 
-  /** `isAdmitted` returns whether the new version accepts a command, if it has that command. */
-  constructor(random: Random.Random, payloads: Payloads, isAdmitted: (step: Step) => boolean) {
-    this.pool = new ValuePool(random)
-    this.random = random
-    this.payloads = payloads
-    this.isAdmitted = isAdmitted
+  constructor(options: Options) {
+    this.pool = new ValuePool(options.random)
+    this.candidates = new Candidates(options, this.pool)
+    this.random = options.random
+    this.delayedShare = options.isVaried ? variedDelayedShare : delayedShare
   }
 
   /** Appends the steps of a phase: each command in turn, in random order. */
@@ -79,28 +85,44 @@ class Generator {
     const isOver = () => commands.length === 0 || this.steps.length >= end
     while (!isOver()) {
       for (const samples of yield* Random.shuffle(commands)) {
-        if (isOver()) return
+        if (isOver()) break
         let hasChanged = yield* this.scheduled(running, samples)
         // Continue a chain immediately, before another command removes what its next link needs.
         while (hasChanged && !isOver()) hasChanged = yield* this.followUp(running, commands)
       }
+    }
+    return running
+  })
+
+  /** Lets the remaining deadlines pass, and sends a command at each. */
+  readonly passDeadlines = Effect.fnUntraced({ self: this }, function*(phase: Running) {
+    for (let count = 0; count < maxDeadlines; count++) {
+      const samples = pick(phase.choices, this.random)
+      if (samples === undefined) return
+      // Recurring changes must not hide a later deadline, and a handler may check one that `due` does not know.
+      const isLeap = count % 2 === 1 || !Number.isFinite(phase.node.due(phase.agreed))
+      yield* this.scheduled(phase, samples, isLeap ? Math.round(furthest / 10 ** (maxDeadlines - 1 - count)) : "due")
     }
   })
 
   /** Appends a command, even if none of its payloads has an effect. Returns whether it changed the state. */
   private readonly scheduled = Effect.fnUntraced(
     { self: this },
-    function*(phase: Running, samples: ReadonlyArray<Step>) {
-      const { agreed, node } = phase
-      const delay = this.chance(delayedShare) ? pick(delays, this.random) ?? 0 : 0
+    function*(phase: Running, samples: ReadonlyArray<Step>, wait?: Step["delay"]) {
+      const { agreed, isShared, node } = phase
+      const delay = wait ?? (this.chance(this.delayedShare) ? pick(delays, this.random) ?? 0 : 0)
       const now = timeAfter(delay, this.now, node.due(agreed))
       if (now > this.now) {
-        yield* node.apply(undefined, this.steps.length + 1, { now, hasPassed: true, agreed })
+        // Only a step can hold the delay at which the node has stopped.
+        const last = samples.slice(0, 1).map((sample) => ({ ...sample, delay, isShared }))
+        yield* node.apply(undefined, this.steps.length + 1, { now, hasPassed: true, agreed }).pipe(
+          Effect.tapError(() => Effect.sync(() => this.steps.push(...last)))
+        )
         phase.state = yield* node.state
         this.now = now
       }
       const isUntried = samples.some(({ name }) => this.changes.has(name)) && this.chance(untriedShare)
-      return yield* this.search(phase, samples, isUntried ? 1 : maxTrials, delay)
+      return yield* this.search(phase, samples, isUntried ? 1 : wait === undefined ? maxTrials : maxTrials / 4, delay)
     }
   )
 
@@ -126,7 +148,7 @@ class Generator {
       const [steps, { now }] = [this.steps.length + 1, this]
       let chosen: Applied | undefined
       let hasChanged = false
-      for (const candidate of this.candidates(samples, trials, isShared)) {
+      for (const candidate of this.candidates.of(samples, trials, isShared, now)) {
         const step = { ...candidate, delay: scheduled ?? 0, index: 1 + steps, isShared }
         const reply = yield* node.apply(step, steps, { now, hasPassed: false, agreed }).pipe(
           Effect.tapError(() => Effect.sync(() => this.steps.push(step)))
@@ -137,45 +159,18 @@ class Generator {
         if (hasChanged || (scheduled !== undefined && chosen === undefined)) {
           chosen = { step, reply, hasChanged, steps, now }
         }
+        this.candidates.record(candidate, version, reply, hasChanged)
         if (hasChanged) break
       }
       if (chosen === undefined) return false
       this.steps.push(chosen.step)
       const { name } = chosen.step
+      this.outcomes.push({ name, isCompared: isShared, isSuccess: isSuccess(version, chosen.reply), hasChanged })
       if (hasChanged) this.changes.set(name, 1 + (this.changes.get(name) ?? 0))
       yield* observer.observe(node, phase.state, chosen)
       return hasChanged
     }
   )
-
-  /** Yields different payloads for a command: at least one, and at most `trials`. */
-  private *candidates(samples: ReadonlyArray<Step>, trials: number, isShared: boolean): Iterable<Step> {
-    const tried = new Set<string>()
-    // Repeated payloads do not count as trials, but a command may have only a few different ones.
-    for (let trial = 0; tried.size < trials && trial < 3 * trials; trial++) {
-      const sample = pick(samples, this.random)
-      if (sample === undefined) return
-      const json = this.vary(sample, trial)
-      const text = JSON.stringify(json)
-      if (tried.has(text)) continue
-      tried.add(text)
-      const step = sample.writer.rewrite(sample, json)
-      // A user lists payloads to exclude the values that only one version accepts, so a variant must not add those.
-      if (step !== undefined && (!isShared || (step.isShared && this.isAdmitted(step)))) yield step
-      else if (trial === 0) yield sample
-    }
-  }
-
-  private vary({ json, name, writer }: Step, trial: number): unknown {
-    const schema = writer.version.payloads[name] ?? Schema.Never
-    const variants = this.variants.get(schema) ?? new PayloadVariants(schema, this.random)
-    this.variants.set(schema, variants)
-    if (writer.givenFor(name, this.payloads) !== undefined) {
-      return trial === 0 ? json : variants.ofGiven(json, this.pool.source())
-    }
-    // A command that creates something needs new values, and one that refers to it needs several old ones.
-    return variants.ofRandom(json, this.pool.source(), pick([0.2, 0.6, 0.9, 1], this.random) ?? 1)
-  }
 
   private chance(share: number): boolean {
     return this.random.nextDoubleUnsafe() < share
@@ -184,18 +179,38 @@ class Generator {
 
 const namesIn = (choices: Choices): ReadonlySet<string> => new Set(choices.flat().map(({ name }) => name))
 
+const generatorOf = Effect.fnUntraced(function*({ after }: Versions, payloads: Payloads, isVaried: boolean) {
+  const admission = (yield* after.machine).checkFor?.([])
+  const isAdmitted = ({ bytes, name }: Step) =>
+    !Object.hasOwn(after.payloads, name) || admission?.obstacle(bytes) === undefined
+  return new Generator({ random: yield* Random.Random, payloads, isAdmitted, isVaried })
+})
+
+/**
+ * Generates a mixed-version phase with near dates and similar values, and runs every payload that it tries on both
+ * versions. If they differ, the steps end there.
+ */
+export const makeVaried = Effect.fnUntraced(function*(versions: Versions, { shared }: Samples, payloads: Payloads) {
+  const { after, before } = versions
+  const generator = yield* generatorOf(versions, payloads, true)
+  const node = new NodePair(versions, yield* before.machine, new Node(yield* after.machine, 2))
+  const phase = { node, version: before, isShared: true, choices: shared, length: lengthOf(namesIn(shared), 36) }
+  const differs = yield* capabilitiesOf(versions, "new").pipe(
+    Effect.flatMap(({ known }) => generator.run({ ...phase, agreed: known })),
+    Effect.flatMap(generator.passDeadlines),
+    Effect.isFailure
+  )
+  return { differs, outcomes: generator.outcomes, steps: generator.steps }
+})
+
 /**
  * Generates a sequence: the mixed-version phase on the old version, then commands for the fully upgraded cluster. If a
  * node cannot continue, the sequence ends there, and the comparison reports the reason.
  */
 export const make = Effect.fnUntraced(function*(versions: Versions, samples: Samples, payloads: Payloads) {
   const { after, before } = versions
-  const machine = yield* after.machine
-  const admission = machine.checkFor?.([])
-  const isAdmitted = ({ bytes, name }: Step) =>
-    !Object.hasOwn(after.payloads, name) || admission?.obstacle(bytes) === undefined
-  const generator = new Generator(yield* Random.Random, payloads, isAdmitted)
-  const [older, newer] = [new Node(yield* before.machine, 2), new Node(machine, 2)]
+  const generator = yield* generatorOf(versions, payloads, false)
+  const [older, newer] = [new Node(yield* before.machine, 2), new Node(yield* after.machine, 2)]
   const shared = namesIn(samples.shared)
   const later = namesIn(samples.later)
   const hasNewCommands = [...later].some((name) => !shared.has(name))

@@ -12,6 +12,16 @@ export const replaceLeaves = (json: unknown, replace: (leaf: unknown) => unknown
   return Object.fromEntries(Object.entries(json).map(([name, member]) => [name, replaceLeaves(member, replace)]))
 }
 
+/** Replaces the fields of `json` for which `takesOther` returns true with those of `other`, at any depth. */
+export const blend = (json: unknown, other: unknown, takesOther: () => boolean): unknown => {
+  if (!isObject(json) || !isObject(other) || json["_tag"] !== other["_tag"]) {
+    return other !== undefined && takesOther() ? other : json
+  }
+  return Object.fromEntries(
+    Object.entries(json).map(([name, member]) => [name, blend(member, other[name], takesOther)])
+  )
+}
+
 /** The names of the fields that a schema declares, at any depth. */
 export const fieldsIn = (root: SchemaAST.AST): ReadonlyArray<PropertyKey> =>
   [...schemasIn(root)].flatMap((ast) => ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => name) : [])

@@ -22,6 +22,8 @@ export class Node {
   private readonly machine: Machine
   /** The seed of the node's random numbers and wall clock. */
   private readonly seed: number
+  /** The encoded state, until the state machine runs again. */
+  private encoded: string | undefined
 
   constructor(machine: Machine, seed: number) {
     this.machine = machine
@@ -46,7 +48,8 @@ export class Node {
     const position = { term: 1, index: step?.index ?? 1 + steps }
     const commands = step === undefined ? [] : [{ payload: step.bytes, position, now }]
     const applied = Effect.suspend(() => {
-      if (hasPassed && this.due(agreed) <= now) machine.wake?.(now, agreed)
+      this.encoded = undefined
+      if (hasPassed && (machine.due?.(agreed) ?? Number.POSITIVE_INFINITY) <= now) machine.wake?.(now, agreed)
       return machine.apply(commands)
     })
     return Effect.flatMap(
@@ -71,14 +74,19 @@ export class Node {
   }
 
   /** The state as encoded in a snapshot. */
-  readonly state: Effect.Effect<string> = Effect.suspend(() => this.machine.snapshot).pipe(
-    Effect.flatMap((chunks) => Stream.runCollect(chunks)),
-    Effect.map((chunks) => chunks.map((chunk) => Text.decode(chunk)).join(""))
+  readonly state: Effect.Effect<string> = Effect.suspend(() =>
+    this.encoded !== undefined ? Effect.succeed(this.encoded) : this.machine.snapshot.pipe(
+      Effect.flatMap((chunks) => Stream.runCollect(chunks)),
+      Effect.map((chunks) => this.encoded = chunks.map((chunk) => Text.decode(chunk)).join(""))
+    )
   )
 
   /** Restores another node's snapshot. `agreed` lists the capabilities that were enabled on that node. */
   restore(state: string, steps: number, agreed: ReadonlyArray<string>): Effect.Effect<void, Stuck> {
-    const restored = this.machine.restore(Stream.succeed(Text.encode(state))).pipe(
+    const restored = Effect.suspend(() => {
+      this.encoded = undefined
+      return this.machine.restore(Stream.succeed(Text.encode(state)))
+    }).pipe(
       Effect.provideService(SnapshotCapabilities, () => agreed)
     )
     return Effect.catchDefect(

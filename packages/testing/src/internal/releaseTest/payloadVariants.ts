@@ -1,9 +1,11 @@
 /** Fills sample payloads with values from a pool, as far as their schema allows. */
 import type * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
+import { limitsOf } from "./boundaryValues.ts"
 import { fieldsIn, isObject } from "./jsonVariants.ts"
 import { pick } from "./randomCommands.ts"
 import { type Leaf, mapLeaves, type Source } from "./valuePool.ts"
+import { similarTo } from "./values/similarValues.ts"
 
 /**
  * Handlers often compare an amount with a balance, or loop over it, so random numbers are reduced below one of these.
@@ -19,6 +21,8 @@ export class PayloadVariants {
   private readonly isValid: (json: unknown) => boolean
   /** Whether the schema accepted a value at a path. Holds at most `maxReplaced` entries for each variant. */
   private readonly accepted = new Map<string, boolean>()
+  /** The lengths at the limits of the schema's checks. */
+  private readonly lengths: ReadonlyArray<number>
   private readonly random: Random.Random
 
   constructor(schema: Schema.Codec<unknown, unknown>, random: Random.Random) {
@@ -26,6 +30,7 @@ export class PayloadVariants {
     const decode = Schema.decodeUnknownExit(codec)
     this.fields = fieldsOf(schema)
     this.isValid = (json) => decode(json)._tag === "Success"
+    this.lengths = [...limitsOf(codec.ast).lengths]
     this.random = random
   }
 
@@ -42,6 +47,15 @@ export class PayloadVariants {
   /** Varies a payload that the user gave, and keeps about half of its values. */
   ofGiven(sample: unknown, source: Source): unknown {
     return this.replace(sample, (leaf) => this.draw(leaf, source, 0.5))
+  }
+
+  /** Replaces a share of the values with similar ones, such as the same string in another letter case. */
+  withSimilarValues(sample: unknown, shareOf: (leaf: Leaf) => number): unknown {
+    const { lengths, random } = this
+    return this.replace(
+      sample,
+      (leaf) => random.nextDoubleUnsafe() < shareOf(leaf) ? similarTo(leaf.value, lengths, random) : []
+    )
   }
 
   /** Returns values for `share` of the calls. It draws several, because the schema may accept only one kind of ID. */

@@ -13,6 +13,7 @@ import type * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { isPrevious, tagOf } from "./commandVersions.ts"
 import { replaceLeaves } from "./jsonVariants.ts"
+import { freshValues, type MapGenerated, mapperOf } from "./values/generatedDefaults.ts"
 
 /** Payloads, keyed by the command's name in the log. A name without a version covers all versions. */
 export type Payloads = Readonly<Record<string, ReadonlyArray<unknown>>>
@@ -34,6 +35,8 @@ export interface Step {
    * from it. Default: it follows from the step's position.
    */
   readonly index?: number | undefined
+  /** Whether the user gave the payload, with a value for each generated default. */
+  readonly isExplicit?: boolean | undefined
 }
 
 /** Encodes commands in the same way as a member that runs the given version. */
@@ -42,6 +45,7 @@ export class Writer {
   readonly version: Replicated.Description
   private readonly isKnown: (bytes: Uint8Array) => boolean
   private readonly decoders: ReadonlyMap<string, (json: unknown) => unknown>
+  private readonly mappers = new Map<string, MapGenerated | undefined>()
 
   /** `isKnown` returns whether the old version accepts a command. */
   constructor(version: Replicated.Description, isKnown: (bytes: Uint8Array) => boolean = () => true) {
@@ -63,13 +67,27 @@ export class Writer {
     return { name, json, bytes, delay, writer: this, isShared: this.isKnown(bytes) }
   }
 
-  /** Returns the step with another JSON payload, or undefined if the schema rejects that payload. */
-  rewrite({ delay, index, name }: Step, json: unknown): Step | undefined {
+  /** Returns the step with another JSON payload, or undefined if the schema rejects it. `edit` gets it decoded. */
+  rewrite(
+    { delay, index, isExplicit, name }: Step,
+    json: unknown,
+    edit = (payload: unknown) => payload
+  ): Step | undefined {
     try {
-      return { ...this.write(name, this.decoders.get(name)?.(json), delay), index }
+      return { ...this.write(name, edit(this.decoders.get(name)?.(json)), delay), index, isExplicit }
     } catch {
       return undefined
     }
+  }
+
+  /** Replaces the fields that have a generated default. Returns the same step if it has none. */
+  mapGenerated(step: Step, replace: Parameters<MapGenerated>[1]): Step {
+    const { isExplicit = false, json, name } = step
+    if (!this.mappers.has(name)) this.mappers.set(name, mapperOf((this.version.payloads[name] ?? Schema.Never).ast))
+    const map = this.mappers.get(name)
+    if (map === undefined || isExplicit) return step
+    const replaced = this.rewrite(step, json, (payload) => map(payload, replace))
+    return replaced !== undefined && replaced.isShared >= step.isShared ? replaced : step
   }
 
   givenFor(name: string, payloads: Payloads): ReadonlyArray<unknown> | undefined {
@@ -97,7 +115,9 @@ export class Writer {
       let reason: unknown
       for (const value of values) {
         try {
-          steps.push(this.write(name, value, 0))
+          const step = this.write(name, value, 0)
+          const isRepeatable = () => Text.decode(step.bytes) === Text.decode(this.version.encodeCommand(name, value))
+          steps.push({ ...step, isExplicit: given !== undefined && isRepeatable() })
         } catch (error) {
           reason = error
         }
@@ -171,10 +191,12 @@ export const sample = Effect.fnUntraced(
 /** Generates a sequence: the mixed-version phase first, then commands for the fully upgraded cluster. */
 export const make = (samples: Samples, random: Random.Random): ReadonlyArray<Step> => {
   const seen = [...common]
+  const fresh = freshValues()
   const next = (lists: Choices): ReadonlyArray<Step> => {
     const generated = pick(pick(lists, random) ?? [], random)
     if (generated === undefined) return []
-    const step = mix({ ...generated, delay: pick(delays, random) ?? 0 }, seen, random)
+    const mixed = mix({ ...generated, delay: pick(delays, random) ?? 0 }, seen, random)
+    const step = mixed.writer.mapGenerated(mixed, fresh)
     replaceLeaves(step.json, (leaf) => seen.push(leaf))
     return [step]
   }

@@ -2,11 +2,19 @@
 import type { Description } from "effect-raft/Replicated"
 import { CommandFailed } from "effect-raft/StateMachine"
 import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 
 /** Whether a reply is neither a declared error nor a defect. */
 export const isSuccess = (version: Description, reply: unknown): boolean =>
   !(reply instanceof CommandFailed) && version.isError?.(reply) !== true
+
+/** Names the kind of a reply: a declared error's tag or text, or else the empty string. */
+export const kindOf = (version: Description, reply: unknown): string => {
+  if (!version.isError?.(reply)) return ""
+  const kind = Predicate.hasProperty(reply.error, "_tag") ? reply.error._tag : reply.error
+  return typeof kind === "string" ? kind : "error"
+}
 
 /** Formats a reply of `source` without the fields that `client` lacks. Returns undefined if the reply is invalid. */
 const format = (name: string, reply: unknown, source: Description, client: Description): string | undefined => {

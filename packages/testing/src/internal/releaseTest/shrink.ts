@@ -1,5 +1,6 @@
 /** Shrinks a failing command sequence to fewer and simpler commands with the same failure. */
 import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
 import * as Result from "effect/Result"
 import { simpler } from "./jsonVariants.ts"
 import type { Step } from "./randomCommands.ts"
@@ -13,6 +14,21 @@ export interface Found {
 /** The maximum number of candidates to try. */
 const maxAttempts = 500
 
+const generatedIn = (step: Step): ReadonlyArray<unknown> => {
+  const values: Array<unknown> = []
+  step.writer.mapGenerated(step, (_, value) => {
+    values.push(value)
+    return value
+  })
+  return values
+}
+
+/** A simplified ID could equal another one, and cause a failure that no caller can. */
+const keepsGenerated = (step: Step, simplified: Step): boolean => {
+  const original = generatedIn(step)
+  return generatedIn(simplified).every((value) => original.some((each) => Equal.equals(each, value)))
+}
+
 /** Yields every slightly simpler sequence, simplest first. */
 function* simplerSteps(steps: ReadonlyArray<Step>): Iterable<ReadonlyArray<Step>> {
   for (let length = steps.length >> 1; length > 0; length >>= 1) {
@@ -22,7 +38,7 @@ function* simplerSteps(steps: ReadonlyArray<Step>): Iterable<ReadonlyArray<Step>
     if (step.delay !== 0) yield steps.with(index, { ...step, delay: 0 })
     for (const json of simpler(step.json)) {
       const other = step.writer.rewrite(step, json)
-      if (other !== undefined && other.isShared >= step.isShared) {
+      if (other !== undefined && other.isShared >= step.isShared && keepsGenerated(step, other)) {
         yield steps.with(index, { ...other, isShared: step.isShared })
       }
     }

@@ -7,6 +7,7 @@
  * second node's state, as in a cluster.
  */
 import type { Description } from "effect-raft/Replicated"
+import { isImplied } from "effect-raft/shared/SnapshotCapabilities"
 import * as Effect from "effect/Effect"
 import { Node, type Stuck, timeAfter } from "./machineNode.ts"
 import type { Step } from "./randomCommands.ts"
@@ -56,7 +57,9 @@ export const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Ver
   }
   const deployed = choose(before, old, [])
   const known = choose(before, deployed, deployed, old.filter((each) => own.includes(each)))
-  const lacked = known.filter((each) => !own.includes(each) && !own.includes(`-${each}`) && !after.times?.canLack(each))
+  const lacked = known.filter((each) =>
+    !own.includes(each) && !own.includes(`-${each}`) && !isImplied(each) && !after.times?.canLack(each)
+  )
   const why = lacked.length > 0
     ? `all members support ${lacked.join(", ")}, but the ${target} version does not`
     : after.times?.conflict(known) ?? after.times?.missingVersion(known)?.reason

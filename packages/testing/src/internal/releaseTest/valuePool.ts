@@ -6,6 +6,7 @@
 import type * as Random from "effect/Random"
 import { isObject } from "./jsonVariants.ts"
 import { pick } from "./randomCommands.ts"
+import { isPadded } from "./values/similarValues.ts"
 
 /** A string or number in a JSON value, with the name of the nearest field. It may be the key of a record. */
 export interface Leaf {
@@ -71,7 +72,8 @@ export class ValuePool {
 
   /** Adds the values of one command, most relevant first. Evicts the oldest command if the pool is full. */
   add(leaves: ReadonlyArray<Leaf>): void {
-    if (leaves.length > 0) this.groups = [...this.groups, leaves.slice(0, maxValues)].slice(-maxGroups)
+    const group = leaves.slice(0, maxValues).filter(({ value }) => !isPadded(value))
+    if (group.length > 0) this.groups = [...this.groups, group].slice(-maxGroups)
   }
 
   has({ value }: Leaf): boolean {
