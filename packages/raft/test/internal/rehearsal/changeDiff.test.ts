@@ -13,7 +13,7 @@ const suite = <S>(
   set: (rows: S, key: number, row: Row) => S,
   remove: (rows: S, key: number) => S
 ) =>
-  describe(name, () => {
+  describe(`the changes of ${name}`, () => {
     it.effect("finds exactly the calls that differ, and corrects them", () =>
       Effect.gen(function*() {
         const edit = (rows: S, code: number) =>
