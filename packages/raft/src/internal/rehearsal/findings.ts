@@ -87,9 +87,9 @@ export class Findings {
     return Values.withoutSecrets(text, this.secrets())
   }
 
-  /** Shows two long texts from shortly before their first difference. */
-  contrast(texts: readonly [was: string, is: string]): string {
-    const [was, is] = [this.quote(texts[0]), this.quote(texts[1])]
+  /** Shows two long strings from shortly before their first difference. */
+  contrast(strings: readonly [was: string, is: string]): string {
+    const [was, is] = [this.quote(strings[0]), this.quote(strings[1])]
     let same = 0
     while (same < was.length && was[same] === is[same]) same++
     const from = (text: string) => cut(same < 80 ? text : `…${text.slice(same - 40).toWellFormed()}`, maxValue)

@@ -40,7 +40,7 @@ export const areSame = (was: Reply, is: Reply): boolean => {
 const labels = { success: "the reply", error: "the error", defect: "the exception" }
 
 export const show = (was: Reply, is: Reply): readonly [string, string] => {
-  const texts = Values.showBoth([was.schema.ast, was.value], [is.schema.ast, is.value])
+  const strings = Values.showBoth([was.schema.ast, was.value], [is.schema.ast, is.value])
   const label = ({ kind, value }: Reply, text: string) => value === undefined ? kind : `${labels[kind]} ${text}`
-  return [label(was, texts[0]), label(is, texts[1])]
+  return [label(was, strings[0]), label(is, strings[1])]
 }
