@@ -19,7 +19,7 @@ class Billing extends Replicated.Service<Billing>()("app/Billing", {
 }) {}
 
 /** Another price is an undeclared edit of the handler. */
-const billing = (price: number) => Billing.toLayer(0, { Charge: (total) => [total + price, total + price] })
+export const billing = (price: number) => Billing.toLayer(0, { Charge: (total) => [total + price, total + price] })
 
 /** Charges once, and returns the total. */
 export const charge = Billing.use((client) => client.Charge())

@@ -11,7 +11,7 @@ import { DateTime, Effect, Layer, Logger, Schedule, Schema } from "effect"
 import { Raft, RaftConfig, Replicated, Table } from "effect-raft"
 import { moveClockToPast } from "./pastClock.ts"
 
-const [deploy, ...flags] = process.argv.slice(2)
+const [chosen = "", ...flags] = process.argv.slice(2)
 if (flags.includes("past")) moveClockToPast()
 
 const terms = { moment: 30, day: 86_400_000, century: 36_500 * 86_400_000 }
@@ -40,7 +40,12 @@ export interface Printed {
   readonly alarms: ReadonlyArray<unknown> | undefined
 }
 
-const programOf = <A>(state: Schema.Codec<A, unknown>, make: (lots: Lots) => A, lotsOf: (state: A) => Lots) => {
+const programOf = <A>(
+  deploy: string,
+  state: Schema.Codec<A, unknown>,
+  make: (lots: Lots) => A,
+  lotsOf: (state: A) => Lots
+) => {
   class Auctions extends Replicated.Service<Auctions>()("app/Auctions", {
     state,
     commands: { Open: Replicated.command({ payload: { term: Term, count: Schema.Int } }) },
@@ -89,18 +94,22 @@ const programOf = <A>(state: Schema.Codec<A, unknown>, make: (lots: Lots) => A, 
     return printed
   })
   const node = RaftNode.layer([layer], { directory: "data", listen: "unix:n1.sock" })
-  return program.pipe(
+  const main = program.pipe(
     Effect.tap(print),
     Effect.tap(() => Effect.sync(() => flags.includes("killed") && process.kill(process.pid, "SIGKILL"))),
     Effect.provide(Layer.provide(node, RaftConfig.layer({ entriesKept: 2, requestTimeout: 60_000 })))
   )
+  return { layer, main }
 }
 
 const print = (printed: Printed) =>
   Effect.callback<void>((resume) => void process.stdout.write(JSON.stringify(printed), () => resume(Effect.void)))
 
-const main = deploy === "1"
-  ? programOf(Lots, (lots) => lots, (lots) => lots)
-  : programOf(House, (lots) => new House({ lots }), ({ lots }) => lots)
+export const deployOf = (deploy: string) =>
+  deploy === "1"
+    ? programOf(deploy, Lots, (lots) => lots, (lots) => lots)
+    : programOf(deploy, House, (lots) => new House({ lots }), ({ lots }) => lots)
 
-await main.pipe(Effect.provideService(Logger.LogToStderr, true), Effect.runPromise)
+if (import.meta.main) {
+  await deployOf(chosen).main.pipe(Effect.provideService(Logger.LogToStderr, true), Effect.runPromise)
+}

@@ -74,10 +74,14 @@ const custom = Layer.provide(
   SqliteStorage.layer({ file: "elsewhere/log.db" })
 )
 
-const node = RaftNode.layer([struct.layer, boxed.layer, optional.layer], {
+export const services = [struct.layer, boxed.layer, optional.layer] as const
+
+const node = RaftNode.layer(services, {
   directory: "data",
   listen: "unix:n1.sock",
   ...task.endsWith("custom") && { storage: custom }
 }).pipe(Layer.provide(RaftConfig.layer({ entriesKept: 2, requestTimeout: 60_000 })))
 
-await program.pipe(Effect.provide(node), Effect.provideService(Logger.LogToStderr, true), Effect.runPromise)
+if (import.meta.main) {
+  await program.pipe(Effect.provide(node), Effect.provideService(Logger.LogToStderr, true), Effect.runPromise)
+}
