@@ -10,15 +10,15 @@ const outcomeOf = (...parameters: Parameters<typeof ReleaseTest.check>) =>
 const Names = Schema.Array(Schema.String)
 const day = 86_400_000
 
-/** A service that accepts a deadline between an hour and a year from now, and charges a fee when it passes. */
-const reminders = <A>(dueAt: Schema.Codec<A, unknown>, toMillis: (date: A) => number) => (fee: number) => {
+/** A service that accepts a deadline between an hour and a year from now, and calls `onPassed` when it passes. */
+const reminders = <A>(dueAt: Schema.Codec<A, unknown>, toMillis: (date: A) => number) => (onPassed: () => void) => {
   const field: Schema.Codec<unknown, unknown> = dueAt
   return Replicated.Service()("app/Reminders", {
-    state: Schema.Struct({ times: Schema.Array(Schema.Finite), fees: Schema.Int }),
+    state: Schema.Struct({ times: Schema.Array(Schema.Finite) }),
     commands: { Add: Replicated.command({ payload: { dueAt: field }, error: Schema.String }) },
     queries: {}
   }).toLayer(
-    { times: [], fees: 0 },
+    { times: [] },
     {
       Add: (state, payload, _at, now) => {
         const time = Schema.is(dueAt)(payload.dueAt) ? toMillis(payload.dueAt) : now
@@ -29,7 +29,10 @@ const reminders = <A>(dueAt: Schema.Codec<A, unknown>, toMillis: (date: A) => nu
     },
     {
       due: ({ times }) => Math.min(...times),
-      onDue: ({ fees, times }, now) => ({ times: times.filter((time) => time > now), fees: fees + fee })
+      onDue: ({ times }, now) => {
+        onPassed()
+        return { times: times.filter((time) => time > now) }
+      }
     }
   )
 }
@@ -45,7 +48,11 @@ it.effect.each(Object.entries({
 }))(
   "a near deadline passes if it is encoded as %s",
   ([, release]) =>
-    Effect.map(outcomeOf(release(1), release(2), { rounds: 1 }), (outcome) => assert.include(outcome, "would diverge"))
+    Effect.gen(function*() {
+      let passed = 0
+      yield* ReleaseTest.check(release(() => {}), release(() => passed++), { rounds: 1 })
+      assert.isAbove(passed, 0)
+    })
 )
 
 const same = (text: string) => text
