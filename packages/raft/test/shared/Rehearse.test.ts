@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Redacted, Schema, Stream } from "effect"
+import { Effect, Redacted, Result, Schema, Stream } from "effect"
 import { Migration, Replicated, Table } from "effect-raft"
 import * as Entries from "../../src/Entries.ts"
 import { type EntryMetadata, rowOf } from "../../src/internal/commands/entryFormat.ts"
@@ -66,7 +66,10 @@ const shop = (edits: Partial<typeof deployed> & { readonly toDates?: () => never
   }) {}
   const place = (priceOf: typeof same) => (state: State, payload: { readonly id: number; readonly price: number }) =>
     [
-      { ...state, orders: Table.set(state.orders, payload.id, new Order({ price: priceOf(payload.price) })) },
+      {
+        ...state,
+        orders: Result.getOrThrow(Table.trySet(state.orders, payload.id, new Order({ price: priceOf(payload.price) })))
+      },
       undefined
     ] as const
   const timed = (feeOf: typeof same) => ({
@@ -143,6 +146,25 @@ describe("handlers", () => {
     Effect.map(rehearse(shop({ version: 2, dueVersion: 2 }), shop({ version: 2, dueVersion: 2 }), log), (report) => {
       assert.deepStrictEqual(report.problems, [])
       assert.match(report.unchecked.join(), /2 calls of Order .*dueVersion.*never calls app\/Shop.Order@2/)
+    }))
+
+  it.effect("does not blame a new version for a state that skipped calls have left incomplete", () =>
+    Effect.gen(function*() {
+      const calls = [...log, call("Order@2", { id: 3, price: 1 })]
+      const report = yield* rehearse(shop({ version: 2 }), shop({ version: 3, price: () => boom() }), calls)
+      assert.deepStrictEqual(report.problems, [])
+      assert.include(report.unchecked.join(), "1 call of app/Shop.Order@3 threw")
+    }))
+
+  it.effect("does not advise a version that was rolled back", () =>
+    Effect.map(rehearse(shop(), shop({ price: more }), [...log, call("Order@2")]), ({ problems, unchecked }) => {
+      assert.match(problems[0]?.advice ?? "", /`version: 3`.*version: 1, handler/)
+      assert.include(unchecked.join(), "Order@2, which is newer than the deployed version")
+    }))
+
+  it.effect("names a forgotten previous handler", () =>
+    Effect.map(rehearse(shop(), shop({ version: 2, dueVersion: 2 }), log), ({ unchecked }) => {
+      assert.match(unchecked.join(), /Order .*`previous`.*onDue .*`previousDue`/)
     }))
 
   it.effect("reports another initial state once", () =>
