@@ -5,6 +5,7 @@
  * on which to compare the handlers. The current snapshot decides everything else.
  */
 import type { Problem, Report } from "effect-raft/shared/Rehearse"
+import * as Arr from "effect/Array"
 
 const isOfHandler = ({ kind }: Problem) => ["PayloadRejected", "UndeclaredEdit", "NewVersionFails"].includes(kind)
 
@@ -19,6 +20,11 @@ export const merge = (current: Report, history: Report): Report =>
       ...current.problems.filter((each) => !isOfHandler(each) || lacks(history, each)),
       ...history.problems.filter(isOfHandler)
     ],
+    // Skipped calls give `history` other states, in which a deadline may never arise.
+    compared: Arr.unionWith(history.compared, current.compared, (one, other) => one.handler === other.handler),
+    unchecked: history.unchecked.filter((each) =>
+      !each.startsWith("The log never calls") || current.unchecked.includes(each)
+    ),
     rollback: current.rollback.isPossible ? history.rollback : current.rollback,
     restoreMillis: current.restoreMillis
   }

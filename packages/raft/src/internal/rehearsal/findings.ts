@@ -72,6 +72,13 @@ export class Findings {
     this.#problems.set(key, { ...known, count: known.count + count })
   }
 
+  /** Replaces advice that a later entry has outdated. */
+  revise(service: string, outdated: string, advice: string): void {
+    for (const [key, each] of this.#problems) {
+      if (each.service === service && each.advice === outdated) this.#problems.set(key, { ...each, advice })
+    }
+  }
+
   note(sentence: string): void {
     this.#notes.add(sentence)
   }

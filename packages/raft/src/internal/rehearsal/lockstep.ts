@@ -47,6 +47,8 @@ export class Lockstep {
   /** Why the log cannot be that of the deployed release. */
   foreign: string | undefined
   readonly #table: SessionTable
+  /** For a deployed handler, the highest later version of its command in the log. */
+  readonly #rolledBack = new Map<string, number>()
   #current: Command | undefined
 
   constructor(old: Release, next: Release, table: SessionTable, findings: Findings) {
@@ -110,7 +112,12 @@ export class Lockstep {
           ? "Make `previousDue` behave as the deployed `due` and `onDue` do"
           : `Set \`dueVersion: ${dueVersion + 1}\`, and keep the deployed \`due\` and \`onDue\` as \`previousDue\``
         this.#compare(pair, before, { handler, index, advice })
-      } else this.#adopt(pair, before, handler)
+      } else {
+        const { dueVersion = 1 } = pair.old.service
+        const isReplaced = dueVersionIn(agreed, pair.id) === dueVersion &&
+          (pair.next.service.dueVersion ?? 1) > dueVersion
+        this.#adopt(pair, before, handler, isReplaced ? "previousDue" : undefined)
+      }
     }
   }
 
@@ -128,6 +135,8 @@ export class Lockstep {
         const absent = old.list.explain(command.payload)
         this.foreign ??= absent && `entry ${logged.position.index}: ${absent}`
         findings.skip(`of ${name} had to be skipped, because the deployed version lacks that command or payload.`)
+        this.newVersions.hasGaps = true
+        this.#noteLaterVersion(name)
         return Effect.void
       }
       if (known === undefined || pair === undefined || before === undefined) return Effect.void
@@ -143,13 +152,41 @@ export class Lockstep {
     })
   }
 
+  #noteLaterVersion(logged: string): void {
+    const [command, version] = splitName(logged)
+    for (const { id, name, operation, own } of this.old.commands.values()) {
+      const [[tag, deployed], handler] = [splitName(name), `${id}.${own}`]
+      if (operation.isPrevious || tag !== command || version <= (this.#rolledBack.get(handler) ?? deployed)) continue
+      const outdated = this.#declaration(id, own)
+      this.#rolledBack.set(handler, version)
+      this.findings.revise(id, outdated, this.#declaration(id, own))
+      this.findings.note(
+        `The log has ${logged}, which is newer than the deployed version. ` +
+          "If it was rolled back, do not reuse its number. Otherwise, rehearse from the version that runs now."
+      )
+    }
+  }
+
+  /** Advises how to declare an edit of a deployed handler. */
+  #declaration(id: string, own: string): string {
+    const [[tag, version], used] = [splitName(own), this.#rolledBack.get(`${id}.${own}`)]
+    const previous = used === undefined ? "previous" : `previous: { ${tag}: { version: ${version}, handler } }`
+    return `Set \`version: ${(used ?? version) + 1}\` on ${tag}, and keep the deployed handler as \`${previous}\``
+  }
+
   #judge({ before, own, pair, reply: was }: Call, result: unknown, index: number): void {
     const [{ findings }, handler, [tag, version]] = [this, `${pair.id}.${own}`, splitName(own)]
     const operation = pair.next.service.described.commands[own]
-    if (operation === undefined) return this.#adopt(pair, before, handler)
+    if (operation === undefined) {
+      const isReplaced = !pair.old.service.described.commands[own]?.isPrevious &&
+        Object.keys(pair.next.service.described.commands).map(splitName).some(([name, later]) =>
+          name === tag && later > version
+        )
+      return this.#adopt(pair, before, handler, isReplaced ? "previous" : undefined)
+    }
     const advice = operation.isPrevious
       ? `Make the \`previous\` entry of ${tag} behave as the deployed version ${version} does`
-      : `Set \`version: ${version + 1}\` on ${tag}, and keep the deployed handler as \`previous\``
+      : this.#declaration(pair.id, own)
     if (result instanceof CommandUnsupported) {
       const example = () => `entry ${index}: ${findings.quote(result.detail)}`
       const summary = `${handler} rejects logged payloads without a new version`
@@ -161,8 +198,9 @@ export class Lockstep {
     this.#compare(pair, before, { handler, index, advice }, reply)
   }
 
-  #adopt(pair: ServicePair, before: States, handler: string): void {
-    this.findings.skip(`of ${handler} could not be compared, because the new version lacks that handler.`)
+  #adopt(pair: ServicePair, before: States, handler: string, missing: "previous" | "previousDue" | undefined): void {
+    const advice = missing === undefined ? "" : ` Keep it as \`${missing}\` for a rollout on several nodes.`
+    this.findings.skip(`of ${handler} could not be compared, because the new version lacks that handler.${advice}`)
     pair.adopt(before)
   }
 

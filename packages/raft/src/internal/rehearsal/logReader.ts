@@ -72,6 +72,7 @@ export const make = Effect.fnUntraced(
         )
         if (blockedReason !== undefined) return yield* notDeployed(blockedReason)
         if (old.list.missingDue !== undefined) {
+          lockstep.newVersions.hasGaps = true
           findings.note(
             "Some deadlines were skipped, because the log names a `dueVersion` that the deployed version lacks."
           )

@@ -26,6 +26,8 @@ export class NewVersions {
   readonly tried = new Set<string>()
   /** The last state that each of them has changed. The replay continues without it. */
   readonly results = new Map<string, { readonly id: string; readonly state: unknown }>()
+  /** Whether the replay has skipped a call, so that its states may be ones that the cluster never had. */
+  hasGaps = false
   readonly #release: Release
   readonly #table: SessionTable
   readonly #findings: Findings
@@ -108,6 +110,7 @@ export class NewVersions {
   }
 
   #fail(service: string, handler: string, place: string, reason: string): void {
+    if (this.hasGaps) return this.#findings.skip(`of ${handler} threw, possibly because earlier calls were skipped.`)
     this.#findings.add({
       kind: "NewVersionFails",
       service,
