@@ -19,6 +19,9 @@ import * as StepInputs from "./stepInputs.ts"
 import * as StoredJson from "./storedJson.ts"
 import { changeEach, isOption, type Keys, printKeys, type Row } from "./storedRows.ts"
 
+/** Every runtime has this function, but the core compiles without the types of any. */
+declare const structuredClone: <A>(value: A) => A
+
 /** Returns the JSON of a top-level field of today's initial state, if there is such a field. */
 type InitialField = (name: string, only?: "required") => unknown
 
