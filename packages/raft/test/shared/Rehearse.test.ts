@@ -302,3 +302,19 @@ it.effect.each([(text: string) => `${text}!`, (text: string) => boom(`\u009b${te
     )
   }
 )
+
+it.effect("hides a secret that the deployed handler removes from the state", () => {
+  class Shop extends Replicated.Service<Shop>()("app/Shop", {
+    state: Schema.Struct({ token: Schema.RedactedFromValue(Schema.String) }),
+    commands: { Revoke: Replicated.command({ payload: {} }) },
+    queries: {}
+  }) {}
+  const release = (change: (text: string) => string) =>
+    Shop.toLayer(
+      { token: Redacted.make("hunter2") },
+      { Revoke: ({ token }) => [{ token: Redacted.make(change(Redacted.value(token))) }, undefined] }
+    )
+  return Effect.map(rehearse(release(() => ""), release(boom), [enable(), call("Revoke")]), ({ problems }) => {
+    assert.include(problems[0]?.example, `the exception "<redacted>"`)
+  })
+})

@@ -50,6 +50,8 @@ export class Lockstep {
   /** For a deployed handler, the highest later version of its command in the log. */
   readonly #rolledBack = new Map<string, number>()
   #current: Command | undefined
+  /** The states before the last compared call, which may have removed a secret that its result quotes. */
+  #earlier: ReadonlyArray<Typed> = []
 
   constructor(old: Release, next: Release, table: SessionTable, findings: Findings) {
     this.old = old
@@ -64,7 +66,7 @@ export class Lockstep {
       [old, next].flatMap((release) => [
         ...release.slots.map(({ service, state }): Typed => [service.described.state.ast, state]),
         ...this.#current ? payloadIn(release, this.#current) : []
-      ])
+      ]).concat(this.#earlier)
   }
 
   /** Compares the states from which the replay starts. */
@@ -211,6 +213,7 @@ export class Lockstep {
     describeReply?: () => string
   ): void {
     const { findings } = this
+    this.#earlier = [pair.old, pair.next].map(({ service }, side): Typed => [service.described.state.ast, before[side]])
     const difference = pair.compare(handler, before)
     // The cause is then the schema or an index, and not the handler.
     if (pair.failure !== undefined) return
