@@ -1,5 +1,5 @@
 /** The operations whose cost can grow with the number of records in a typed state. */
-import { Effect, Struct } from "effect"
+import { Effect } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -137,7 +137,8 @@ const measureSteps: typeof measureNodes = async (commandOf, _, records, options)
 const subjectOf = (name: string, container: string, state: string, measure: typeof measureNodes): Subject => ({
   name,
   settings: `${state} in a typed service on \`RaftNode\`, all defaults`,
-  runsBeside: true,
+  // Older releases have no steps.
+  ...measure !== measureSteps && { runsBeside: true },
   measure: atEachSize(async (records, options) => {
     const ports = await Effect.runPromise(freePorts(2))
     const [script, folder] = [join(options.nodes, "typedSize.ts"), mkdtempSync(join(tmpdir(), "effect-raft-bench-"))]
@@ -183,10 +184,7 @@ export const typedSize: Table = {
     subjectOf("with SortedMap", "SortedMap", "a `SortedMap`", measureNodes),
     subjectOf("Table indexes", "Table", "a `Table` with two indexes", measureIndexes),
     subjectOf("handwritten indexes", "handwritten", "a `HashMap` and two stored `SortedMap` indexes", measureIndexes),
-    Struct.omit(
-      subjectOf("migration", "Table", "steps that rename, compute and remove a field of that `Table`", measureSteps),
-      ["runsBeside"]
-    ),
+    subjectOf("migration", "Table", "steps that rename, compute and remove a field of that `Table`", measureSteps),
     floor
   ]
 }

@@ -38,8 +38,7 @@ const fail = ({ open }: State): never => {
   throw new Error(`${open.length} bad rows`)
 }
 
-const onBad = (bug: OnDue) =>
-  releaseOf({ onDue: (state, now) => (isBad(state) ? bug : expiry.onDue)(state, now) })
+const onBad = (bug: OnDue) => releaseOf({ onDue: (state, now) => (isBad(state) ? bug : expiry.onDue)(state, now) })
 
 const bugs = {
   "onDue threw: 1 bad rows": onBad(fail),
