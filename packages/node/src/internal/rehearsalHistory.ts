@@ -12,6 +12,10 @@ const isOfHandler = ({ kind }: Problem) => ["PayloadRejected", "UndeclaredEdit",
 const lacks = ({ problems }: Report, { service, summary }: Problem) =>
   !problems.some((each) => each.service === service && each.summary === summary)
 
+const isUncalled = (note: string) => note.startsWith("The log never calls")
+
+const withoutCount = (note: string) => note.replace(/^[\d,]+ calls? /, "")
+
 /** Ignores `history` if only its states have a problem, because that can make equal handlers differ. */
 export const merge = (current: Report, history: Report): Report =>
   history.problems.some((each) => !isOfHandler(each) && lacks(current, each)) ? current : {
@@ -22,8 +26,10 @@ export const merge = (current: Report, history: Report): Report =>
     ],
     // Skipped calls give `history` other states, in which a deadline may never arise.
     compared: Arr.unionWith(history.compared, current.compared, (one, other) => one.handler === other.handler),
-    unchecked: history.unchecked.filter((each) =>
-      !each.startsWith("The log never calls") || current.unchecked.includes(each)
+    unchecked: Arr.unionWith(
+      history.unchecked.filter((each) => !isUncalled(each) || current.unchecked.includes(each)),
+      current.unchecked.filter((each) => !isUncalled(each) && !each.startsWith("A snapshot has replaced")),
+      (one, other) => withoutCount(one) === withoutCount(other)
     ),
     rollback: current.rollback.isPossible ? history.rollback : current.rollback,
     restoreMillis: current.restoreMillis

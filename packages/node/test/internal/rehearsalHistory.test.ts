@@ -11,3 +11,12 @@ it("counts a handler that only the replay from the current snapshot reaches", ()
   )
   assert.deepStrictEqual(report, { ...clean, compared: [order, due], unchecked })
 })
+
+it("keeps the notes on the current state, except those that the longer replay outdates", () => {
+  const clean = { problems: [], rollback: { isPossible: true }, restoreMillis: 0, compared: [] }
+  const suspect = "This node's snapshot may hold a diverged state."
+  const outdated = ["1 call of SQL did not run.", "A snapshot has replaced the entries.", "The log never calls A.B."]
+  const skipped = "1,200 calls of SQL did not run."
+  const report = merge({ ...clean, unchecked: [...outdated, suspect] }, { ...clean, unchecked: [skipped] })
+  assert.deepStrictEqual(report.unchecked, [skipped, suspect])
+})
