@@ -39,6 +39,9 @@ const variedDelayedShare = 0.1
 /** How often a varied sequence waits at its end. */
 const maxDeadlines = 6
 
+/** `onDue` may loop over each deadline that has passed, so a leap of over a day spans at most 10,000 intervals. */
+const longestLeap = (interval: number): number => Math.max(86_400_000, 10_000 * interval)
+
 /** The mixed-version phase, or the time after the upgrade. */
 interface Phase {
   readonly node: Node
@@ -99,9 +102,11 @@ class Generator {
     for (let count = 0; count < maxDeadlines; count++) {
       const samples = pick(phase.choices, this.random)
       if (samples === undefined) return
+      const interval = phase.node.due(phase.agreed) - this.now
+      const leap = Math.round(Math.min(furthest / 10 ** (maxDeadlines - 1 - count), longestLeap(interval)))
       // Recurring changes must not hide a later deadline, and a handler may check one that `due` does not know.
-      const isLeap = count % 2 === 1 || !Number.isFinite(phase.node.due(phase.agreed))
-      yield* this.scheduled(phase, samples, isLeap ? Math.round(furthest / 10 ** (maxDeadlines - 1 - count)) : "due")
+      const isLeap = count % 2 === 1 || !Number.isFinite(interval)
+      yield* this.scheduled(phase, samples, isLeap ? leap : "due")
     }
   })
 
