@@ -9,7 +9,15 @@ import type { Storage, StorageError } from "../../Storage.ts"
 import type { Transport, TransportError } from "../../Transport.ts"
 import type { TimeCapabilities } from "../primitives/timeCapabilities.ts"
 import type { PayloadInput } from "./defaults/payloadInput.ts"
-import type { Client, Codec, Command, Definition, Functions, PreviousHandlers, Query } from "./serviceDefinition.ts"
+import type {
+  Client,
+  Codec,
+  Command,
+  Definition,
+  Functions,
+  Query,
+  VersionedPreviousHandlers
+} from "./serviceDefinition.ts"
 import type { DescribedMigration } from "./upgrade/describedMigrations.ts"
 
 /**
@@ -178,7 +186,7 @@ export interface ServiceClass<Self, Id extends string, D extends Definition>
     this: void,
     initial: D["state"]["Type"],
     handlers: Functions<D, true>,
-    options?: LayerOptions<D["state"]["Type"]> & { readonly previous?: PreviousHandlers<D> | undefined }
+    options?: LayerOptions<D["state"]["Type"]> & { readonly previous?: VersionedPreviousHandlers<D> | undefined }
   ): NodeLayer<Self>
   /** Encodes a command in its log format, for tests and for tools that read a log. */
   readonly encodeCommand: <T extends keyof D["commands"] & string>(
