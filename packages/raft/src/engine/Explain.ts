@@ -74,6 +74,8 @@ export interface Explanation {
   readonly holdsReads?: boolean
   /** For whom a node with edited handlers waits before it serves, if it does. `reasons` includes it. */
   readonly waiting?: string
+  /** The progress of a node that receives a snapshot, or the log up to its own addition. `reasons` includes it. */
+  readonly catchUp?: string
   /** A mismatch between members that makes the node reject commands, if there is one. `reasons` includes it. */
   readonly misconfiguration?: string
   /** The other members. Empty unless this node is the leader. */
@@ -147,6 +149,18 @@ const asNonMember = (state: State): string => {
   return Reconfiguration.isRemoved(state) && Reconfiguration.wasRemoved(log, id)
     ? `${id} was removed from the cluster. ${members}`
     : `${id} is not a voter or a learner: it was removed, or has not yet received the entry that adds it. ${members}`
+}
+
+/** A node that a leader has added finds itself in its membership only once it has received the snapshot or the entry. */
+const catchUpOf = ({ commit, heardLeaderAt, id, leader, log, now, receiving, settings }: State): string | undefined => {
+  if (receiving !== undefined && receiving.snapshot.index > commit) {
+    const { received, snapshot: { size } } = receiving
+    const percent = Math.floor(100 * received / Math.max(1, size))
+    return `${id} has received ${received} of ${size} bytes (${percent}%) of the leader's snapshot`
+  }
+  const isContacted = leader !== undefined && now - heardLeaderAt < settings.electionTimeout
+  const isNew = !Membership.isMember(Log.membership(log), id) && !Reconfiguration.wasRemoved(log, id)
+  return isContacted && isNew ? `${id} is receiving the log from ${leader}, and has ${log.last} entries` : undefined
 }
 
 /** Why this node has no leader. */
@@ -314,12 +328,13 @@ export const explain = (state: State, index?: Index): Explanation => {
       members: state.role.progress.map((each) => viewOf(state, each))
     }
   }
+  const catchUp = catchUpOf(state)
+  const asFollower = (reasons: ReadonlyArray<string>): Explanation =>
+    catchUp === undefined
+      ? { ...known, reasons, members: [] }
+      : { ...known, reasons: [...reasons, catchUp], catchUp, members: [] }
   if (state.leader === undefined) {
-    return {
-      ...known,
-      reasons: [...identityProblems(state), ...withoutLeader(state), ...diskMismatches(state)],
-      members: []
-    }
+    return asFollower([...identityProblems(state), ...withoutLeader(state), ...diskMismatches(state)])
   }
   const leaderStatus = `${state.leader} is the leader of term ${state.term}, last seen ${
     ago(state, state.heardLeaderAt)
@@ -330,16 +345,12 @@ export const explain = (state: State, index?: Index): Explanation => {
     ? `as far as ${state.id} knows, ${inFlight(state)}. If they do not commit, query the leader, ${state.leader}`
     : `entry ${index} is not known to be committed on ${state.id}. Query the leader, ${state.leader}`
   const repair = state.lost === undefined ? [] : [underRepair(state, state.lost)]
-  return {
-    ...known,
-    reasons: [
-      leaderStatus,
-      ...diskStall(state),
-      commitStatus,
-      ...repair,
-      ...diskMismatches(state),
-      ...identityProblems(state)
-    ],
-    members: []
-  }
+  return asFollower([
+    leaderStatus,
+    ...diskStall(state),
+    commitStatus,
+    ...repair,
+    ...diskMismatches(state),
+    ...identityProblems(state)
+  ])
 }

@@ -274,3 +274,23 @@ it("a follower reports its commit index as its own view, which may lag the leade
   const { reasons } = Explain.explain({ ...follower, leader: "n2", log: { ...follower.log, last: 10 } })
   assert.include(reasons[1], "as far as n1 knows, entry 0 is committed")
 })
+
+describe("the progress of a node that has been added", () => {
+  const empty = node({ voters: [] })
+  const contacted = { ...empty, leader: "n2", heardLeaderAt: empty.now }
+  const receiving = { snapshot: { ...empty.snapshot, index: 9, size: 800 }, received: 200, writes: [] }
+
+  it("includes the bytes of its snapshot, also between two leaders", () => {
+    for (const state of [contacted, empty]) {
+      const { catchUp, reasons } = Explain.explain({ ...state, receiving })
+      assert.strictEqual(catchUp, "n1 has received 200 of 800 bytes (25%) of the leader's snapshot")
+      assert.strictEqual(reasons.at(-1), catchUp)
+    }
+  })
+
+  it("includes its entries, until the leader falls silent or the node is a member", () => {
+    assert.strictEqual(Explain.explain(contacted).catchUp, "n1 is receiving the log from n2, and has 0 entries")
+    assert.isUndefined(Explain.explain({ ...contacted, now: empty.now + empty.settings.electionTimeout }).catchUp)
+    assert.isUndefined(Explain.explain({ ...contacted, log: node().log }).catchUp)
+  })
+})

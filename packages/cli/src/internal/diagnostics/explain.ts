@@ -11,6 +11,7 @@ import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as CatchUp from "../membership/catchUp.ts"
 import * as Output from "../terminal/output.ts"
+import * as SnapshotText from "../terminal/snapshotText.ts"
 import * as BlockedMembers from "./blockedMembers.ts"
 
 /** The limits for `isKeepingUp`: the number of missing entries, and the time since the member's last response. */
@@ -22,6 +23,9 @@ const isKeepingUp = ({ behind, heardAgo, isAdvancing, mode }: Engine.Explain.Mem
 
 /** Describes a member's replication lag, which is unknown until the member first responds to the leader. */
 const describeLag = (member: Engine.Explain.MemberView, last: Engine.LogPosition.Index): ReadonlyArray<string> => {
+  if (member.snapshot !== undefined && member.isSnapshotWithheld !== true) {
+    return [`  ${member.id} has ${SnapshotText.progress(member.snapshot)}. Last response: ${member.heardAgo} ms ago`]
+  }
   if (!CatchUp.isKnown(member)) return [`  ${member.id} has not yet reported its log position to this leader`]
   return member.behind === 0 || isKeepingUp(member)
     ? []

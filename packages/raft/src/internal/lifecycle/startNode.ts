@@ -21,6 +21,7 @@ import * as MembershipCodec from "../../MembershipCodec.ts"
 import { defaults, type Options as Config, RaftConfig } from "../../RaftConfig.ts"
 import { type Fatal, MembershipError, Unreachable } from "../../RaftError.ts"
 import { crc32 } from "../../shared/Checksum.ts"
+import { MembershipManager } from "../../shared/MembershipManager.ts"
 import { hasSnapshots, StateMachine, type StuckEntries } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import { type Connection, type Envelope, type Past, Transport } from "../../Transport.ts"
@@ -51,6 +52,7 @@ import * as StartLog from "../observability/status/startLog.ts"
 import * as StatusPublisher from "../observability/status/statusPublisher.ts"
 import * as CallSpans from "../observability/tracing/callSpans.ts"
 import * as NodeSpans from "../observability/tracing/nodeSpans.ts"
+import { managedReasons } from "../observability/warnings/managedReasons.ts"
 import * as ProcessPauses from "../observability/warnings/processPauses.ts"
 import { EngineClock } from "../primitives/engineClock.ts"
 import { withGuardedLoggers } from "../primitives/safeLoggers.ts"
@@ -173,7 +175,8 @@ const explanationOf =
   (
     { alarms, clock, current }: NodeContext,
     { applier, clients, dates }: Effect.Success<ReturnType<typeof assemble>>,
-    handshake: PeerHandshake
+    handshake: PeerHandshake,
+    manager: MembershipManager | undefined
   ) =>
   (index: Index | undefined): Effect.Effect<Explain.Explanation> =>
     Effect.sync(() => {
@@ -185,7 +188,8 @@ const explanationOf =
       const raised = alarms.all.flatMap(({ about, kind, message }) =>
         kind === "disk" && explained.has(about) ? [] : [message]
       )
-      const reasons = [...explanation.reasons, ...raised, ...handshake.warnings, ...applier.warnings]
+      const own = managedReasons(current.state, explanation, manager)
+      const reasons = [...own, ...raised, ...handshake.warnings, ...applier.warnings]
       const { misconfiguration } = clients.admission.check ?? {}
       const serving = applier.guard.status()
       const waiting = applier.guard.replay?.warning
@@ -313,7 +317,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     finalize: Finalization.make(context, parts.events, stopped),
     readSnapshot: (request: ChunkRequest) => exportChunk(options.id, parts, request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),
-    explain: explanationOf(context, parts, handshake),
+    explain: explanationOf(context, parts, handshake, yield* MembershipManager),
     outcomeOf: (position: LogPosition) => Effect.sync(() => Engine.outcomeOf(current.state, position)),
     status: publisher.status,
     leaders: Effect.sync(() => parts.history.all),

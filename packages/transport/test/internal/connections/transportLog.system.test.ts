@@ -1,5 +1,5 @@
 import { Lost } from "@effect-raft/transport/Conversation"
-import { refuse } from "@effect-raft/transport/Handshake"
+import { judge, refuse } from "@effect-raft/transport/Handshake"
 import { TransportLog } from "@effect-raft/transport/TransportLog"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Logger, References } from "effect"
@@ -30,6 +30,21 @@ const make = (isClient = false, services: Context.Context<never> = Context.empty
 const expired = refuse("Certificate", "certificate has expired")
 
 describe("the log", () => {
+  it.each([
+    ["app-1-0123abcd", "app-1-ffff0000", "Info a: not connected"],
+    ["app-1", "app-1-ffff0000", "Info a: not connected"],
+    ["app-1-0123abcd", "app-2-ffff0000", "Warn a: refused"],
+    ["app-1", "app-11", "Warn a: refused"]
+  ])("when %s is dialled and %s answers, reports %s", (expected, node, line) => {
+    const { lines, log } = make()
+    const common = { cluster: "test", protocols: { oldest: 1, newest: 1 }, hasSecret: false, canProve: false }
+    const hello = { ...common, node: "m", expected, incarnation: 1, session: 1, attributes: {}, nonce: Buffer.alloc(0) }
+    const rejection = judge({ ...common, node }, undefined, hello)
+    assert.isDefined(rejection)
+    for (const peer of ["a", "a"]) log.turnedAway(peer, rejection)
+    assert.deepStrictEqual(lines, [line])
+  })
+
   it("reports a problem once per peer, and again if it recurs after a connection", () => {
     const { lines, log } = make()
     for (const peer of ["a", "b", "a"]) log.turnedAway(peer, expired)

@@ -8,6 +8,8 @@ import { isVoter } from "../../../engine/data/membership/Membership.ts"
 import { nobody, type State } from "../../../engine/data/State.ts"
 import * as Engine from "../../../engine/Engine.ts"
 import * as Explain from "../../../engine/Explain.ts"
+import type { MembershipManager } from "../../../shared/MembershipManager.ts"
+import { managedReasons } from "./managedReasons.ts"
 
 /** A voter or a new node warns after this many election timeouts without a leader. An election takes one or two. */
 const maxLeaderlessTimeouts = 10
@@ -33,6 +35,11 @@ export class LocalHealth {
   /** When this node lost its last known leader. Undefined while it has one. */
   private leaderlessSince: number | undefined
   private hasWarned = false
+  private readonly manager: MembershipManager | undefined
+
+  constructor(manager?: MembershipManager) {
+    this.manager = manager
+  }
 
   /** Returns the problems that started or ended in this iteration. Undefined if there are none. */
   changes(before: State, after: State): ReadonlyArray<HealthChange> | undefined {
@@ -59,9 +66,10 @@ export class LocalHealth {
     }
     const elapsed = now - leaderlessSince
     if (hasWarned || elapsed < maxLeaderlessTimeouts * electionTimeout) return undefined
-    if (!isVoter(Log.membership(log), id) && !Engine.waitsToBeAdded(state)) return undefined
+    const needsOperator = this.manager === undefined && Engine.waitsToBeAdded(state)
+    if (!isVoter(Log.membership(log), id) && !needsOperator) return undefined
     this.hasWarned = true
-    const { reasons } = Explain.explain(state)
+    const reasons = managedReasons(state, Explain.explain(state), this.manager)
     return {
       message: `${id} has had no leader for ${Math.round(elapsed)} ms: ${reasons.join("; ")}`,
       isResolved: false

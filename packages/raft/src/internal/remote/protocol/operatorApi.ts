@@ -108,6 +108,7 @@ const Explanation: Schema.Codec<Explained, unknown> = Schema.Struct({
   blocked: Schema.optionalKey(Schema.NullOr(Schema.String)),
   holdsReads: Schema.optionalKey(Schema.Boolean),
   waiting: Schema.optionalKey(Schema.String),
+  catchUp: Schema.optionalKey(Schema.String),
   misconfiguration: Schema.optionalKey(Schema.String),
   members: Schema.Array(MemberView)
 })
