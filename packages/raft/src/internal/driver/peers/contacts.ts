@@ -8,6 +8,7 @@ import type * as Scope from "effect/Scope"
 import * as Log from "../../../engine/data/Log.ts"
 import { type Member, reachable } from "../../../engine/data/membership/Membership.ts"
 import type { State } from "../../../engine/data/State.ts"
+import { PeerList } from "../../../shared/PeerList.ts"
 import type { Connection } from "../../../Transport.ts"
 import type { Current } from "../engineState.ts"
 
@@ -18,11 +19,19 @@ export interface Contacts {
   readonly connectTo: (node: Member) => Effect.Effect<void, never, Scope.Scope>
 }
 
-export const makeContacts = (connection: Connection, current: Current, fallbacks: ReadonlyArray<Member>): Contacts => {
+/** The fallback addresses come from the `PeerList`, or else from the `initial` members. */
+export const makeContacts = Effect.fnUntraced(function*(
+  connection: Connection,
+  current: Current,
+  initial: ReadonlyArray<Member>
+): Effect.fn.Return<Contacts> {
+  const peers = yield* PeerList
   const guests: Array<Member> = []
   const setMembers = ({ log, successors }: State) => {
     const all = [...reachable(Log.membership(log)), ...successors?.members ?? [], ...guests]
-    return connection.setMembers(Arr.dedupeWith(all, (one, other) => one.id === other.id), fallbacks)
+    const members = Arr.dedupeWith(all, (one, other) => one.id === other.id)
+    const listed = peers && members.flatMap(({ id }) => peers.addressesOf(id).map((address) => ({ id, address })))
+    return connection.setMembers(members, listed ?? initial)
   }
   const update = (change: () => unknown) => Effect.andThen(Effect.sync(change), () => setMembers(current.state))
   return {
@@ -30,4 +39,4 @@ export const makeContacts = (connection: Connection, current: Current, fallbacks
     connectTo: (node) =>
       Effect.acquireRelease(update(() => guests.push(node)), () => update(() => guests.splice(guests.indexOf(node), 1)))
   }
-}
+})

@@ -66,7 +66,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     ...report()
   })
   const published = yield* SubscriptionRef.make(statusNow())
-  const { connectTo, setMembers } = makeContacts(connection, current, options.fallbacks)
+  const { connectTo, setMembers } = yield* makeContacts(connection, current, options.fallbacks)
   yield* setMembers(current.state)
   const watch = new UnreachableMembers()
   const localHealth = new LocalHealth.LocalHealth()
