@@ -131,3 +131,25 @@ it.effect.each([{ env: {}, warnings: 0 }, { env: secret, warnings: 1 }])(
       assert.lengthOf(lines.filter((line) => line.includes("RAFT_TCP_* variables have no effect")), warnings)
     })
 )
+
+const listedPeer = { RAFT_ID: "a", RAFT_PEERS: "a=127.0.0.1:1" }
+
+it.effect("follows RAFT_PEERS only on request, and then accepts an unlisted node", () =>
+  Effect.gen(function*() {
+    const on = { autoMembership: true }
+    assert.isFalse((yield* read(listedPeer)).autoMembership)
+    assert.isFalse((yield* read({ ...listedPeer, RAFT_AUTO_MEMBERSHIP: "false" }, on)).autoMembership)
+    assert.isTrue((yield* read({ ...listedPeer, RAFT_ID: "b", RAFT_TCP_LISTEN: "127.0.0.1:2" }, on)).autoMembership)
+  }))
+
+it.effect.each([
+  { env: { RAFT_PEERS: undefined }, message: "needs RAFT_PEERS" },
+  { env: { RAFT_ID: undefined }, message: "needs RAFT_ID" },
+  { env: { RAFT_ALLOWS_REMOTE_CHANGES: "false" }, message: "needs `allowsRemoteChanges`" },
+  { env: { RAFT_ID: "a-0123abcd" }, message: "would mistake the name a-0123abcd" },
+  { env: { RAFT_PEERS: "a=127.0.0.1:1,b-20270101=127.0.0.1:2" }, message: "would mistake the name b-20270101" }
+])("reports that RAFT_AUTO_MEMBERSHIP $message", ({ env, message }) =>
+  Effect.gen(function*() {
+    const error = yield* Effect.flip(read({ ...listedPeer, RAFT_AUTO_MEMBERSHIP: "true", ...env }))
+    assert.include(error.message, message)
+  }))

@@ -8,6 +8,7 @@
 import { hostOf } from "@effect-raft/storage/shared/OtherLogs"
 import { Membership } from "effect-raft/engine"
 import * as Struct from "effect/Struct"
+import { JoinStage } from "./joinStage.ts"
 
 type Member = Membership.Member
 export type Replace = Extract<Membership.Change, { readonly _tag: "Replace" }>
@@ -40,22 +41,37 @@ const isCatchingUp = ({ membership: { promoting }, responding }: View) =>
 export const predecessorsOf = (members: ReadonlyArray<Member>, id: string): ReadonlyArray<Member> =>
   members.filter((member) => member.id !== id && hostOf(member.id) === hostOf(id))
 
+/** The names of the voters that a list omits, apart from those that an operator manages. */
+export const unlistedVoters = (
+  { members, voters }: Membership.Membership,
+  names: ReadonlyArray<string>
+): ReadonlyArray<string> =>
+  idsOf(members.filter(isManaged)).filter((id) => voters.includes(id)).map(hostOf).filter((name) =>
+    !names.includes(name)
+  )
+
 /** Whether all lists agree about this node. `resize` then removes it only after a further edit of the lists. */
-export const isAgreed = ({ membership: { members } }: View, id: string): boolean =>
+const isAgreed = ({ membership: { members } }: View, id: string): boolean =>
   new Set(members.filter(isManaged).map((member) => lists(member, id))).size === 1
 
-/** Makes `self` the only member with its name. Returns a reason to wait, or undefined if nothing is left to do. */
-export const join = (view: View, self: Self): Replace | string | undefined => {
-  const { membership: { members, voters }, responding } = view
+/** Makes `self` the only member with its name. Returns its stage if it has nothing to request. */
+export const join = (view: View, self: Self): Replace | JoinStage => {
+  const { membership: { members, promoting, voters }, responding } = view
   const predecessors = predecessorsOf(members, self.id)
   const own = members.find(({ id }) => id === self.id)
   const inherited = own ?? (predecessors[0] && Struct.omit(predecessors[0], ["incarnation"]))
   const address = self.address ?? inherited?.address
-  if (address === undefined) return `RAFT_PEERS does not list ${hostOf(self.id)}`
-  if (own?.address === address && predecessors.length === 0 && Membership.isSameSet(listOf(own), self.names)) return
+  if (address === undefined) return JoinStage.Unlisted({ name: hostOf(self.id) })
+  if (own?.address === address && predecessors.length === 0 && Membership.isSameSet(listOf(own), self.names)) {
+    return isAgreed(view, self.id) ? JoinStage.Joined() : JoinStage.Provisional()
+  }
   const running = predecessors.find(({ id }) => responding.includes(id))
-  if (running !== undefined) return `${running.id} has the same name, and is still running`
-  if (isCatchingUp(view)) return `${view.membership.promoting.join(", ")} must catch up first`
+  if (running !== undefined) return JoinStage.NameInUse({ by: running.id })
+  if (isCatchingUp(view)) {
+    return promoting.includes(self.id)
+      ? JoinStage.CatchingUp({ predecessors: idsOf(predecessors) })
+      : JoinStage.Queued({ behind: promoting })
+  }
   // A pending `Replace` keeps its leaving members, so a crash loop without a volume would add one at every start.
   const abandoned = predecessors.find(({ id }) => !voters.includes(id))
   if (abandoned !== undefined && predecessors.length > 1) {
