@@ -6,6 +6,7 @@ import type { Member } from "../../../engine/data/membership/Membership.ts"
 import type { State } from "../../../engine/data/State.ts"
 import * as Describe from "../../../engine/Describe.ts"
 import type { Fatal } from "../../../RaftError.ts"
+import { MembershipManager } from "../../../shared/MembershipManager.ts"
 import { StateMachine } from "../../../StateMachine.ts"
 import { Storage } from "../../../Storage.ts"
 import { type Contacts, makeContacts } from "../../driver/peers/contacts.ts"
@@ -69,8 +70,9 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const { connectTo, setMembers } = yield* makeContacts(connection, current, options.fallbacks)
   yield* setMembers(current.state)
   const watch = new UnreachableMembers()
-  const localHealth = new LocalHealth.LocalHealth()
-  const removal = new OwnRemoval()
+  const manager = yield* MembershipManager
+  const localHealth = new LocalHealth.LocalHealth(manager)
+  const removal = new OwnRemoval(manager)
   const metrics = yield* Metrics.make({ ...options, status: statusNow, watch })
 
   const publish = Effect.fnUntraced(function*(before: State, after: State) {
