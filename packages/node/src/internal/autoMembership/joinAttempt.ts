@@ -6,6 +6,7 @@ import * as Operator from "effect-raft/Operator"
 import * as Raft from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
+import * as ChangeReport from "./changeReport.ts"
 import { JoinStage } from "./joinStage.ts"
 import * as LeaderView from "./leaderView.ts"
 import * as PeerPlan from "./peerPlan.ts"
@@ -26,7 +27,7 @@ interface Contact {
 }
 
 const probe = Effect.fnUntraced(function*(address: string, { cluster }: Options) {
-  const operator = yield* Operator.connect({ members: [{ address }], cluster, name: "RAFT_AUTO_MEMBERSHIP" })
+  const operator = yield* Operator.connect({ members: [{ address }], cluster, name: ChangeReport.author })
   const { id, leader } = yield* operator.node(address).status
   const { membership } = yield* operator.node(address).summary
   return { address, id, leader, membership, operator } satisfies Contact
@@ -101,6 +102,7 @@ export const run = Effect.fnUntraced(
       return JoinStage.Unlisted({ name: hostOf(id) })
     }
     report(JoinStage.CatchingUp({ predecessors: predecessors.map((member) => member.id) }))
+    yield* ChangeReport.join(view.membership, step, id)
     yield* leader.success.changeMembership(step, { expected: view.expected })
     return JoinStage.CatchingUp({ predecessors: [] })
   },

@@ -3,25 +3,22 @@ import * as Raft from "effect-raft/Raft"
 import * as Polling from "effect-raft/shared/Polling"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
+import * as ChangeReport from "./changeReport.ts"
 import * as LeaderView from "./leaderView.ts"
 import * as PeerPlan from "./peerPlan.ts"
 
 /** In election timeouts. It must exceed `LeaderView.silence`, because a new leader counts silence from its election. */
 const stability = 10
 
-const apply = Effect.fnUntraced(function*(change: PeerPlan.Replace, expected: number) {
-  const raft = yield* Raft.Raft
-  const [members, voters] = [change.members.map(({ id }) => id).join(", "), change.voters.join(", ")]
-  yield* Effect.logInfo(`following RAFT_PEERS: the members become ${members}, and the voters ${voters}`)
-  // After any other failure, the leader of a later round plans the change again.
-  yield* Effect.catch(
-    raft.changeMembership(change, { expected }),
+/** After a failure, the leader of a later round plans the change again. */
+const apply = ({ membership }: PeerPlan.View, change: PeerPlan.Replace, expected: number) =>
+  Effect.catch(
+    ChangeReport.resize(membership, change, expected),
     (error) =>
       error._tag === "MembershipError" && error.reason === "Invalid"
         ? Effect.logWarning(`the membership cannot follow RAFT_PEERS: ${error.message}`)
         : Effect.void
   )
-})
 
 export const run = Effect.fnUntraced(function*(electionTimeout: number) {
   const raft = yield* Raft.Raft
@@ -34,6 +31,6 @@ export const run = Effect.fnUntraced(function*(electionTimeout: number) {
     previous = change
     if (view === undefined || change === undefined || stable < stability) continue
     stable = 0
-    yield* apply(change, view.expected)
+    yield* apply(view, change, view.expected)
   }
 })

@@ -1,0 +1,36 @@
+/** What a node logs while it waits to start, on an in-memory network. */
+import { assert, it } from "@effect/vitest"
+import { Context, Effect, Fiber, Layer, Logger } from "effect"
+import { MemoryNetwork, MemoryStorage, Raft, RaftConfig } from "effect-raft"
+import { TestClock } from "effect/testing"
+import * as Startup from "../../src/internal/startup.ts"
+
+it.effect("a node that has been added logs the progress of its snapshot instead of asking to be added", () =>
+  Effect.gen(function*() {
+    const lines: Array<string> = []
+    const network = Layer.succeed(MemoryNetwork.MemoryNetwork, MemoryNetwork.make({ delay: [200, 200] }))
+    const start = (node: Raft.Options) =>
+      Startup.layer([], {
+        node,
+        migrate: undefined,
+        layers: Layer.mergeAll(
+          Layer.fresh(MemoryStorage.layer),
+          Layer.provide(MemoryNetwork.layerTransport, network),
+          RaftConfig.layer({ entriesKept: 1, snapshotChunkBytes: 1 })
+        )
+      }).pipe(
+        Layer.provide(Logger.layer([Logger.make(({ message }) => lines.push(`${message}`))])),
+        Layer.build,
+        Effect.forkScoped
+      )
+    const lastWait = () => lines.findLast((line) => line.startsWith("n2 is waiting")) ?? ""
+    const first = yield* start({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1:1" }] } })
+    yield* start({ id: "n2" })
+    yield* TestClock.adjust("9 seconds")
+    assert.include(lastWait(), "effect-raft add")
+
+    const raft = Context.get(yield* Fiber.join(first), Raft.Raft)
+    yield* Effect.forkScoped(Effect.andThen(raft.snapshot, raft.addLearner({ id: "n2", address: "n2:1" })))
+    yield* TestClock.adjust("4 seconds")
+    assert.match(lastWait(), /to start: n2 has received [1-9]\d* of \d+ bytes \(\d+%\) of the leader's snapshot$/)
+  }))
