@@ -15,17 +15,12 @@
 #     kubectl wait --for=condition=Ready pod -l app=jobs && kubectl apply -f kubernetes.yaml
 #
 # A node's ID is its pod's name plus a suffix that is created with the volume. A pod refuses another pod's volume, or a
-# clone of it, so keep the StatefulSet's name. A pod that loses its volume logs its new ID, and waits until you replace
-# the old member from another pod:
+# clone of it, so keep the StatefulSet's name. The membership follows RAFT_PEERS:
 #
-#     kubectl logs jobs-2
-#     kubectl exec jobs-0 -- npx effect-raft replace jobs-2-OLD jobs-2-NEW jobs-2.jobs:7101
-#
-# To scale to five nodes, set `replicas: 5`, add jobs-3 and jobs-4 to RAFT_PEERS, and apply the file. Once the new pods run:
-#
-#     kubectl exec jobs-0 -- npx effect-raft add jobs-3-NEW jobs-3.jobs:7101      # and then jobs-4
-#
-# Before scaling back to three, `remove` both. Afterwards delete their volume claims, which Kubernetes keeps.
+# - A pod that loses its volume replaces its old member, and becomes ready after that.
+# - To grow, add the new pods to RAFT_PEERS and raise `replicas`, in one apply.
+# - To shrink, shorten RAFT_PEERS first. Once `status` shows the unlisted pods as learners, lower `replicas`. Going from
+#   three pods to one in a single apply loses the quorum until `replicas` is 3 again.
 
 # A headless Service, so that nodes resolve each other by pod name, even while they are not ready or are terminating.
 apiVersion: v1
@@ -72,6 +67,8 @@ spec:
           env:
             - { name: RAFT_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: RAFT_PEERS, value: "jobs-0=jobs-0.jobs:7101,jobs-1=jobs-1.jobs:7101,jobs-2=jobs-2.jobs:7101" }
+            # In an existing cluster, turn this on in a rollout that changes neither RAFT_PEERS nor `replicas`.
+            - { name: RAFT_AUTO_MEMBERSHIP, value: "true" }
           readinessProbe: { httpGet: { path: /ready, port: 8080 }, timeoutSeconds: 5 }
           # Keeps the node running until the pod has left the HTTP Service, and until DNS caches have the new address of
           # the pod that restarted before it. `minReadySeconds` would not do that: a drain ignores it, and so does a

@@ -110,6 +110,7 @@ const onKubernetes = Effect.gen(function*() {
       return {
         RAFT_ID: id ?? "",
         RAFT_PEERS: here,
+        RAFT_AUTO_MEMBERSHIP: /RAFT_AUTO_MEMBERSHIP, value: "(.*?)"/.exec(pods)?.[1],
         RAFT_TCP_LISTEN: `127.0.0.1:${ports[index]}`,
         JOBS_DATA: yield* temporary,
         JOBS_HOST: "127.0.0.1",
@@ -120,13 +121,12 @@ const onKubernetes = Effect.gen(function*() {
 
 type Started = Effect.Success<ReturnType<typeof start>>
 
-/** Waits until the log matches, and returns the first group. */
+/** Waits until the log matches. */
 const logged = Effect.fnUntraced(function*({ child, log }: Started, pattern: RegExp) {
   while (!pattern.test(log())) {
     assert.isNull(child.exitCode, log())
     yield* Effect.sleep(50)
   }
-  return pattern.exec(log())?.[1] ?? ""
 })
 
 const stop = Effect.fnUntraced(function*({ exited, log, signal }: Started) {
@@ -141,7 +141,7 @@ const exec = (env: Settings, ...args: ReadonlyArray<string>) =>
   )
 
 describe("the deployment files", () => {
-  it.live("the Kubernetes pods bootstrap a cluster and replace a lost volume in place", ({ skip }) =>
+  it.live("the Kubernetes pods bootstrap a cluster and replace a lost volume by themselves", ({ skip }) =>
     Effect.gen(function*() {
       const reason = missing("unshare", ...namespace, "true")
       if (reason !== undefined) return skip(reason)
@@ -163,16 +163,12 @@ describe("the deployment files", () => {
       const waiting = yield* start(empty)
       yield* logged(waiting, /only once all peers respond/)
       yield* Effect.forEach([second, third], (env) => start(env))
-      const id = yield* logged(waiting, /replace OLD (\S+)/)
-      assert.notStrictEqual(id, old)
-      yield* stop(waiting)
-      yield* logged(yield* start(empty), /replace OLD/)
-      yield* untilReady(second)
-      yield* exec(second, "replace", old, id, first.RAFT_TCP_LISTEN)
       yield* untilReady(empty)
       const { status } = yield* Effect.promise(() => fetch(`http://127.0.0.1:${empty.JOBS_PORT}/jobs/${jobs}`))
       assert.strictEqual(status, 200)
-      assert.notInclude(yield* exec(empty, "members"), old)
+      const members = yield* exec(empty, "members")
+      assert.notInclude(members, old)
+      assert.match(members, /jobs-0-\w+ +\S+ +yes/)
     }).pipe(Effect.scoped))
 
   it("the Kubernetes pods outlive a DNS cache, fit on two workers, and have room for the archive", () => {
