@@ -4,13 +4,22 @@
  * @since 0.10.0
  */
 import * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+import type { Member } from "../engine/data/membership/Membership.ts"
+
+/** A node ID without the random suffix that `RAFT_PEERS` adds. */
+export const hostOf = (id: string): string => id.replace(/-[0-9a-f]{8}$/, "")
 
 export interface PeerList {
   /** The addresses to try if a member does not respond at its stored address. */
   readonly addressesOf: (id: string) => ReadonlyArray<string>
+  /** Replaces `bootstrap` if the log is empty. Returns undefined if this node must not create a cluster. */
+  readonly rediscover?: Effect.Effect<ReadonlyArray<Member> | undefined> | undefined
+  /** Whether a certificate for a host also identifies the IDs that are generated there. */
+  readonly acceptsHostCertificates?: boolean | undefined
 }
 
-/** If it is set while a node is built, it takes the place of the list in `bootstrap`. */
+/** A node and its transport read this reference when the node starts. */
 export const PeerList = Context.Reference<PeerList | undefined>("effect-raft/PeerList", {
   defaultValue: () => undefined
 })

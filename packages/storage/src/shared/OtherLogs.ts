@@ -7,6 +7,7 @@
  *
  * @since 0.8.0
  */
+import { hostOf } from "effect-raft/shared/PeerList"
 import type { Identity, Loaded, Storage, StorageError } from "effect-raft/Storage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -17,6 +18,7 @@ import { realPathOf } from "../internal/disk/lockFile.ts"
 import * as FindLogs from "../internal/inspection/findLogs.ts"
 import * as StorageMarker from "../internal/inspection/storageMarker.ts"
 
+export { hostOf }
 export { isLogFile } from "../internal/inspection/findLogs.ts"
 
 type Log = FindLogs.Log
@@ -30,9 +32,6 @@ const Host = Context.Reference<{ readonly directory: string; readonly report: (l
 
 const isSame = (left: string, right: string) =>
   left === right || FindLogs.ifReadable(() => realPathOf(left) === realPathOf(right)) === true
-
-/** A node ID without the random suffix that `RAFT_PEERS` adds. */
-export const hostOf = (id: string): string => id.replace(/-[0-9a-f]{8}$/, "")
 
 const placesIn = (directory: string) => [directory, join(directory, "raft")]
 

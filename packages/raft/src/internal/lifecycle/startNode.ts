@@ -36,7 +36,7 @@ import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
 import * as LogReads from "../driver/logReads.ts"
 import * as Loop from "../driver/loop.ts"
-import { ignoredBootstrapWarning, PeerHandshake, peersOf } from "../driver/peers/peerHandshake.ts"
+import { abandonedJoinWarning, ignoredBootstrapWarning, PeerHandshake, peersOf } from "../driver/peers/peerHandshake.ts"
 import { serviceKinds } from "../driver/peers/serviceKinds.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import { type ReadOptions } from "../driver/requests/reads.ts"
@@ -77,6 +77,9 @@ export interface Options {
   readonly forwards: boolean
 }
 
+/** Supplies the initial members instead of `bootstrap`. It runs only if the log has never had an entry. */
+type Rediscover = Effect.Effect<Membership | undefined, MembershipError>
+
 /**
  * Puts the snapshot thresholds out of reach if the state machine takes no snapshots. A typed service's handlers may
  * have been edited since a snapshot, so no new member may replay the entries that the snapshot covers.
@@ -89,8 +92,13 @@ const configFor = (machine: StateMachine["Service"], config: Config): Config & S
 }
 
 /** Opens the storage, and starts the engine from the recovered state. */
-const recover = Effect.fnUntraced(function*(options: Options, config: Config, clock: EngineClock) {
-  const { attributes: { version }, bootstrap, cluster, id } = options
+const recover = Effect.fnUntraced(function*(
+  options: Options,
+  config: Config,
+  clock: EngineClock,
+  rediscover?: Rediscover
+) {
+  const { attributes: { version }, cluster, id } = options
   const storage = yield* Storage
   const disk = yield* UniqueIds.generateNumber(`the disk of ${id}`)
   const machine = yield* StateMachine
@@ -98,7 +106,8 @@ const recover = Effect.fnUntraced(function*(options: Options, config: Config, cl
   const recovered = yield* OpenStorage.open(storage, { cluster, node: id, incarnation: disk })
   // Use a new seed at each start. Request IDs derive from it, and must not match responses from before a restart.
   const seed = (yield* UniqueIds.generateNumber(id)) % 0x7fff_ffff
-  const { incarnation } = recovered
+  const { damaged, incarnation, log } = recovered
+  const bootstrap = rediscover && log.last === 0 && damaged === undefined ? yield* rediscover : options.bootstrap
   // The engine reserves 0 for "no initial members", so a checksum of 0 becomes 1.
   const bootstrapOptions = bootstrap && { bootstrap, founders: crc32(MembershipCodec.encode(bootstrap)) || 1 }
   const origin = yield* UniqueIds.generateNumber(`a cluster that ${id} founds`, 2)
@@ -106,7 +115,7 @@ const recover = Effect.fnUntraced(function*(options: Options, config: Config, cl
   const stored = { incarnation, recovered, applied: partSet.find(machine)?.stored() }
   const settings = { ...config, countsReadRequests: true }
   const started = Engine.start({ id, settings, seed, now, ...stored, drawn: origin, ...bootstrapOptions })
-  const warning = ignoredBootstrapWarning(started[0], bootstrap)
+  const warning = (rediscover ? abandonedJoinWarning : ignoredBootstrapWarning)(started[0], bootstrap)
   if (warning !== undefined) yield* Effect.logWarning(warning)
   const record = new OperatorStore({ storage, kept: recovered.alarms })
   const alarms = new Alarms({ record, clock: yield* Clock.Clock, id })
@@ -123,7 +132,7 @@ const recover = Effect.fnUntraced(function*(options: Options, config: Config, cl
   }
   const watchDisk = DiskAlarms.run({ id, storage, alarms, stateBytes: machine.files?.size })
   const snapshotAt = now - Math.max(0, recovered.snapshotAge ?? 0)
-  return { started, alarms, record, watchDisk, snapshotAt, termAtStart: recovered.hardState.term, version }
+  return { started, bootstrap, alarms, record, watchDisk, snapshotAt, termAtStart: recovered.hardState.term, version }
 })
 
 const makeHandshake = (
@@ -260,10 +269,11 @@ const proposeKnown = (proposals: Proposals) =>
       proposals.submit(command, true, resume, applied)
   })
 
-export const make = Effect.fnUntraced(function*(options: Options) {
+export const make = Effect.fnUntraced(function*(options: Options, rediscover?: Rediscover) {
   const config = configFor(yield* StateMachine, yield* RaftConfig)
   const clock = new EngineClock(yield* Clock.Clock)
-  const { snapshotAt, started: [state, first], watchDisk, ...kept } = yield* recover(options, config, clock)
+  const recovered = yield* recover(options, config, clock, rediscover)
+  const { bootstrap, snapshotAt, started: [state, first], watchDisk, ...kept } = recovered
   const inbox = new Inbox(config.maxInbox, config.maxTailBytes)
   const current = new EngineState(state, inbox.wake, yield* stepOf)
   current.change((state) => setTarget(state, config.featureLevel ?? 0))
@@ -280,7 +290,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const handshake = makeHandshake(options, context, machine)
   const connection = yield* Scope.provide(join(options, context, handshake), networkScope)
   yield* Scope.provide(pollPeers(connection, handshake), networkScope)
-  const problem = validateInitialMembers(state, options.bootstrap, connection)
+  const problem = validateInitialMembers(state, bootstrap, connection)
   if (problem !== undefined) return yield* Effect.fail(new MembershipError({ reason: "Invalid", detail: problem }))
   yield* StartLog.write(state)
   const parts = yield* Scope.provide(assemble(context, handshake, connection), networkScope)
@@ -321,7 +331,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     outcomeOf: (position: LogPosition) => Effect.sync(() => Engine.outcomeOf(current.state, position)),
     status: publisher.status,
     leaders: Effect.sync(() => parts.history.all),
-    particulars: Diagnostics.read(options.id, { ...options, bootstrap: options.bootstrap?.members, ...config }),
+    particulars: Diagnostics.read(options.id, { ...options, bootstrap: bootstrap?.members, ...config }),
     changes: publisher.changes,
     peers: peersOf(connection),
     clients: { ...parts.clients, reads },
