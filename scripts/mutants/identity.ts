@@ -91,7 +91,7 @@ export const identity: ReadonlyArray<Row> = [
   {
     name: "certificate-name-is-not-checked",
     file: "transport/handshakeExchange.ts",
-    find: "isFor(certificate, node)) return undefined",
+    find: "isFor(certificate, node, acceptsHost)) return undefined",
     replace: "true) return undefined",
     removes: "checks a node's ID against its certificate"
   },
@@ -155,5 +155,21 @@ export const identity: ReadonlyArray<Row> = [
     find: "last > 0 || members.length > 0",
     replace: "false",
     removes: "creates a cluster only if no peer belongs to one"
+  },
+  {
+    name: "first-pod-keeps-its-first-answer",
+    file: "node/volumeIdentity.ts",
+    find: "rediscover: initialMembers(identity.id)",
+    replace: "rediscover: undefined",
+    removes: "asks the peers again while the log is empty",
+    test: "packages/node/test/RaftNode.peers.system.test.ts"
+  },
+  {
+    name: "pod-certificate-needs-no-setting",
+    file: "transport/certificateValidation.ts",
+    find: "acceptsHost && hasName",
+    replace: "hasName",
+    removes: "accepts a certificate for a pod's name only with automatic membership",
+    test: "packages/node/test/RaftNode.peers.system.test.ts"
   }
 ]

@@ -24,7 +24,7 @@ import { createHmac, randomBytes, timingSafeEqual, type X509Certificate } from "
 import { headerBytes, Kind, seal } from "../../Frame.ts"
 import * as Handshake from "../../Handshake.ts"
 import { withoutFileMarks } from "../secretSetting.ts"
-import { isFor, namesIn } from "../tls/certificateValidation.ts"
+import { hostHint, isFor, namesIn } from "../tls/certificateValidation.ts"
 import { WireError } from "../wire/wireError.ts"
 
 /**
@@ -52,6 +52,8 @@ export interface LocalIdentity extends Self {
   readonly clientSecrets?: ReadonlyArray<Redacted.Redacted<string>>
   /** Whether the node also accepts peers without a secret. */
   readonly isSecretOptional: boolean
+  /** Whether a peer's certificate may name its host instead of its generated ID. */
+  readonly acceptsHost?: boolean
 }
 
 /**
@@ -127,7 +129,8 @@ export class Introduction {
     if (Result.isFailure(decoded)) return decoded.failure
     const hello = decoded.success
     if (hello.isClient === true) this.#secrets = [...this.#identity.clientSecrets ?? [], ...this.#secrets]
-    const rejection = Handshake.judge(this.#own, this.#dialled, hello) ?? checkCertificate(hello, this.#certificate)
+    const rejection = Handshake.judge(this.#own, this.#dialled, hello) ??
+      checkCertificate(hello, this.#certificate, this.#identity)
     if (rejection !== undefined) return rejection
     this.#hello = hello
     // Copy the payload, because its memory is freed after this callback.
@@ -205,10 +208,14 @@ const isSame = (one: Buffer, other: Buffer): boolean => one.length === other.len
 
 const checkCertificate = (
   { isClient, node }: Handshake.Hello,
-  certificate: Certificate
+  certificate: Certificate,
+  { acceptsHost }: LocalIdentity
 ): Handshake.Refusal | undefined => {
   if (certificate === "missing") return Handshake.refuse("Certificate", `${node} presented no certificate`)
   // A client's name is random, so any certificate from the CA is accepted.
-  if (isClient === true || certificate === undefined || isFor(certificate, node)) return undefined
-  return Handshake.refuse("Certificate", `the certificate of ${node} is for ${namesIn(certificate)}`)
+  if (isClient === true || certificate === undefined || isFor(certificate, node, acceptsHost)) return undefined
+  return Handshake.refuse(
+    "Certificate",
+    `the certificate of ${node} is for ${namesIn(certificate)}${hostHint(certificate, node)}`
+  )
 }

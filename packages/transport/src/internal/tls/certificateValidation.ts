@@ -1,13 +1,20 @@
 /** Checks a node's certificate for problems that would make other nodes reject it. */
+import { hostOf } from "effect-raft/shared/PeerList"
 import type { X509Certificate } from "node:crypto"
 
 /**
  * Whether a certificate identifies a node. The node ID must be one of its DNS subject alternative names. If there are
  * no alternative names, the ID must be its common name. The match must be exact. OpenSSL ignores case and accepts
  * subdomains, so the name that OpenSSL matched is also compared with the node ID.
+ *
+ * With `acceptsHost`, the name may omit the suffix of a generated ID, which does not exist yet when a pod's certificate
+ * is issued.
  */
-export const isFor = (certificate: X509Certificate, node: string): boolean => {
-  if (node.includes("\0")) return false
+export const isFor = (certificate: X509Certificate, node: string, acceptsHost = false): boolean =>
+  hasName(certificate, node) || (acceptsHost && hasName(certificate, hostOf(node)))
+
+const hasName = (certificate: X509Certificate, node: string): boolean => {
+  if (node === "" || node.includes("\0")) return false
   const name = certificate.subjectAltName === undefined
     ? certificate.toLegacyObject().subject.CN
     : certificate.checkHost(node, { subject: "never", wildcards: false })
@@ -15,6 +22,10 @@ export const isFor = (certificate: X509Certificate, node: string): boolean => {
 }
 
 export const namesIn = ({ subject, subjectAltName }: X509Certificate): string => subjectAltName ?? subject ?? "no name"
+
+/** The end of the message about a certificate that was refused for its name. */
+export const hostHint = (certificate: X509Certificate, node: string): string =>
+  isFor(certificate, node, true) ? ". A certificate for the pod's name needs RAFT_AUTO_MEMBERSHIP on every node" : ""
 
 const isIssuedBy = (certificate: X509Certificate, issuer: X509Certificate): boolean =>
   certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
@@ -39,6 +50,7 @@ export interface Chain {
   readonly authorities: ReadonlyArray<X509Certificate>
   /** Whether the dialling node also presents a certificate (mutual TLS). */
   readonly isMutual: boolean
+  readonly acceptsHost?: boolean | undefined
 }
 
 /**
@@ -46,7 +58,7 @@ export interface Chain {
  * certificate, `node` is undefined.
  */
 export const validate = (
-  { authorities, certificates: [own, ...intermediates], isMutual }: Chain,
+  { acceptsHost, authorities, certificates: [own, ...intermediates], isMutual }: Chain,
   node: string | undefined,
   now: number
 ): string | undefined => {
@@ -56,7 +68,9 @@ export const validate = (
     if (notBefore > now) return `the certificate of ${subject} is not valid until ${new Date(notBefore).toISOString()}`
     if (notAfter < now) return `the certificate of ${subject} expired on ${new Date(notAfter).toISOString()}`
   }
-  if (node !== undefined && !isFor(own, node)) return `the certificate is for ${namesIn(own)}, and this node is ${node}`
+  if (node !== undefined && !isFor(own, node, acceptsHost)) {
+    return `the certificate is for ${namesIn(own)}, and this node is ${node}${hostHint(own, node)}`
+  }
   if (!isCertified(own, intermediates, authorities)) {
     return "the certificate is not signed by this node's certificate authority"
   }

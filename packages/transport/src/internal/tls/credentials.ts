@@ -22,7 +22,7 @@ import { certificatesIn, keyIn } from "./pem.ts"
  * A node's certificate must have the node ID as a DNS subject alternative name. If the certificate has no alternative
  * names, its common name must be the node ID. The match is exact: there are no wildcards, and `N1` is not `n1`. The
  * host name is irrelevant. If the certificate restricts its key usage, it needs both `serverAuth` and `clientAuth`,
- * because nodes dial each other.
+ * because nodes dial each other. With `RAFT_AUTO_MEMBERSHIP`, the name in `RAFT_PEERS` may stand for the node ID.
  *
  * @category models
  * @since 0.1.0
@@ -106,10 +106,15 @@ export class Credentials {
  */
 export const faultOf = (
   { material }: Current,
-  { isMutual, node, now }: { readonly isMutual: boolean; readonly node: string | undefined; readonly now: number }
+  { acceptsHost, isMutual, node, now }: {
+    readonly acceptsHost?: boolean | undefined
+    readonly isMutual: boolean
+    readonly node: string | undefined
+    readonly now: number
+  }
 ): string | undefined => {
   const [certificates, authorities] = [certificatesIn(material.cert), certificatesIn(material.ca)]
-  return CertificateValidation.validate({ certificates, authorities, isMutual }, node, now)
+  return CertificateValidation.validate({ certificates, authorities, isMutual, acceptsHost }, node, now)
 }
 
 /**
