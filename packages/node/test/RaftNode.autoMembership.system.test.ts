@@ -11,6 +11,7 @@ import { once } from "node:events"
 import { join } from "node:path"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import { programOf } from "../../../test/fixtures/programs.ts"
 import { temporaryDirectory } from "../../storage/test/temporaryDirectory.ts"
 
 const threePeers = Effect.map(freePorts(3), (ports) => {
@@ -23,8 +24,7 @@ const Report = Schema.Struct({ id: Schema.String, token: Schema.Finite, voters: 
 /** Starts a process on an empty volume, and waits until it is ready. */
 const startEmpty = Effect.fnUntraced(function*(RAFT_ID: string, RAFT_PEERS: string) {
   const env = { ...process.env, RAFT_ID, RAFT_PEERS, RAFT_DIRECTORY: yield* temporaryDirectory }
-  const program = join(import.meta.dirname, "fixtures/healingNode.ts")
-  const child = fork(program, { env, execArgv: [], stdio: ["ignore", "ignore", "inherit", "ipc"] })
+  const child = fork(programOf("healingNode"), { env, execArgv: [], stdio: ["ignore", "ignore", "inherit", "ipc"] })
   const exited = once(child, "exit")
   const kill = Effect.andThen(Effect.sync(() => child.kill("SIGKILL")), Effect.promise(() => exited))
   yield* Effect.addFinalizer(() => kill)

@@ -10,6 +10,18 @@ import type { Member } from "../engine/data/membership/Membership.ts"
 /** A node ID without the random suffix that `RAFT_PEERS` adds. */
 export const hostOf = (id: string): string => id.replace(/-[0-9a-f]{8}$/, "")
 
+/** The key in a member's metadata under which `RAFT_AUTO_MEMBERSHIP` stores the names on the member's list. */
+export const listKey = "effect-raft/peers"
+
+export const listOf = ({ metadata }: Member): ReadonlyArray<string> => metadata?.[listKey]?.split(",") ?? []
+
+/** Whether the member has stored a list. An operator manages the other members. */
+export const isManaged = (member: Member): boolean => listOf(member).length > 0
+
+/** The other members with the name of this node. */
+export const predecessorsOf = (members: ReadonlyArray<Member>, id: string): ReadonlyArray<Member> =>
+  members.filter((member) => member.id !== id && hostOf(member.id) === hostOf(id))
+
 export interface PeerList {
   /** The addresses to try if a member does not respond at its stored address. */
   readonly addressesOf: (id: string) => ReadonlyArray<string>

@@ -1,5 +1,6 @@
 /** `effect-raft wait`: blocks until there is a leader, or until one or all members are ready. */
 import type { LogPosition } from "effect-raft/engine"
+import { isManaged, predecessorsOf } from "effect-raft/shared/PeerList"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
@@ -46,6 +47,8 @@ const notReadyReason = Effect.fnUntraced(function*(
   const blocked = BlockedMembers.reasonOf(explanation.success)
   if (blocked !== null) return `${id} is blocked: ${blocked}`
   if (status.leader === undefined) return `${id} has no leader`
+  const [predecessor] = isManaged(member) ? predecessorsOf(members, id) : []
+  if (predecessor !== undefined) return `${id} has not replaced ${predecessor.id} yet`
   if (member.isWitness === true) return undefined
   const applied = PollNodes.appliedBy(status)
   if (applied < target) return `${id} is ${FormatUnits.of(target - applied, "entry", "entries")} behind`

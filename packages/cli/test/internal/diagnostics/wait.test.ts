@@ -82,6 +82,23 @@ describe("effect-raft wait", () => {
       assert.deepStrictEqual(disk.content.items, ["one"])
     })))
 
+  it.effect("waits for the removal of a predecessor, if the member follows RAFT_PEERS", () =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      const cluster = yield* RunningCluster.make()
+      const { raft } = yield* cluster.awaitLeader
+      const wait = () => cluster.effectRaft("wait", "n1", "--timeout", "2s")
+      yield* TestNodes.result(raft.propose("one"))
+      yield* TestNodes.result(raft.addLearner({ id: "n1-0123abcd", address: "old:1" }))
+      assert.strictEqual((yield* wait()).code, 0)
+
+      const { members, voters } = (yield* raft.summary).membership
+      const listed = members.map((member) => ({ ...member, metadata: { "effect-raft/peers": "n1,n2,n3" } }))
+      yield* TestNodes.result(raft.changeMembership({ _tag: "Replace", members: listed, voters }))
+      assert.include((yield* wait()).err, "n1 has not replaced n1-0123abcd yet")
+      yield* TestNodes.result(raft.remove("n1-0123abcd"))
+      assert.strictEqual((yield* wait()).code, 0)
+    })))
+
   it.effect("says why no node is reachable", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()

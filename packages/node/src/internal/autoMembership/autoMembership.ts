@@ -1,10 +1,10 @@
 /** Runs the two loops of `RAFT_AUTO_MEMBERSHIP` on a node, and decides when its application may start. */
 import * as Raft from "effect-raft/Raft"
+import { predecessorsOf } from "effect-raft/shared/PeerList"
 import * as Polling from "effect-raft/shared/Polling"
 import * as Effect from "effect/Effect"
 import * as JoinAttempt from "./joinAttempt.ts"
 import { delayAfter, describe, JoinStage } from "./joinStage.ts"
-import * as PeerPlan from "./peerPlan.ts"
 import * as Resizing from "./resizing.ts"
 
 export type Options = JoinAttempt.Options
@@ -33,7 +33,7 @@ const hasJoined = Effect.gen(function*() {
   yield* Raft.ready
   const { commit, id, members, membershipIndex } = yield* (yield* Raft.Raft).status
   const isMember = membershipIndex <= commit && members.some((member) => member.id === id)
-  return isMember && PeerPlan.predecessorsOf(members, id).length === 0
+  return isMember && predecessorsOf(members, id).length === 0
 })
 
 /**

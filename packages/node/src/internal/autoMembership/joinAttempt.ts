@@ -1,9 +1,9 @@
 /** One attempt to join. It sends the requests that an operator would send, so the leader may run an older release. */
-import { hostOf } from "@effect-raft/storage/shared/OtherLogs"
 import { LogPosition, Membership } from "effect-raft/engine"
 import type { Named } from "effect-raft/MemberList"
 import * as Operator from "effect-raft/Operator"
 import * as Raft from "effect-raft/Raft"
+import { hostOf, predecessorsOf } from "effect-raft/shared/PeerList"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as ChangeReport from "./changeReport.ts"
@@ -96,7 +96,7 @@ export const run = Effect.fnUntraced(
     if (missedRecovery && !Membership.isMember(view.membership, id)) return JoinStage.MissedRecovery()
     const step = PeerPlan.join(view, { id, address, names: peers.map((peer) => peer.id) })
     if (step._tag !== "Replace") return step
-    const predecessors = PeerPlan.predecessorsOf(view.membership.members, id)
+    const predecessors = predecessorsOf(view.membership.members, id)
     const inherited = address === undefined ? predecessors[0]?.address : undefined
     if (inherited !== undefined && (yield* faultOfAddress(inherited, id, options)) !== undefined) {
       return JoinStage.Unlisted({ name: hostOf(id) })

@@ -5,8 +5,8 @@
  * ready. It stores its list in its member's metadata. The leader chooses the voters from these lists (`resize`), and
  * leaves members without a list alone.
  */
-import { hostOf } from "@effect-raft/storage/shared/OtherLogs"
 import { Membership } from "effect-raft/engine"
+import { hostOf, isManaged, listKey, listOf, predecessorsOf } from "effect-raft/shared/PeerList"
 import * as Struct from "effect/Struct"
 import { JoinStage } from "./joinStage.ts"
 
@@ -27,19 +27,12 @@ export interface Self {
   readonly names: ReadonlyArray<string>
 }
 
-const listKey = "effect-raft/peers"
-const listOf = ({ metadata }: Member) => metadata?.[listKey]?.split(",") ?? []
-const isManaged = (member: Member) => listOf(member).length > 0
 const lists = (member: Member, id: string) => listOf(member).includes(hostOf(id))
 const idsOf = (members: ReadonlyArray<Member>) => members.map(({ id }) => id)
 
 /** A `Replace` cancels the pending one, so it waits for that, unless a new voter has stopped responding. */
 const isCatchingUp = ({ membership: { promoting }, responding }: View) =>
   promoting.length > 0 && promoting.every((id) => responding.includes(id))
-
-/** The other members with the name of this node. */
-export const predecessorsOf = (members: ReadonlyArray<Member>, id: string): ReadonlyArray<Member> =>
-  members.filter((member) => member.id !== id && hostOf(member.id) === hostOf(id))
 
 /** The names of the voters that a list omits, apart from those that an operator manages. */
 export const unlistedVoters = (
