@@ -1,5 +1,6 @@
 /** All named mutants, in the order of the report. */
 import { join } from "node:path"
+import { autoMembership } from "./autoMembership.ts"
 import { datedServices } from "./datedServices.ts"
 import { dates } from "./dates.ts"
 import { deadlines } from "./deadlines.ts"
@@ -31,6 +32,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...replication,
   ...reads,
   ...memberships,
+  ...autoMembership,
   ...identity,
   ...exactlyOnce,
   ...outcomes,

@@ -1,0 +1,8 @@
+/** A sample of the search. `main.ts` runs any range of seeds. */
+import { it } from "@effect/vitest"
+import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import { search } from "./Search.ts"
+
+it.each(Seeds.several(20, 100, 5))("keeps one cluster and all writes under random faults, seed %i", (seed) => {
+  search(seed)
+})
