@@ -105,7 +105,7 @@ export const autoMembership: ReadonlyArray<Row> = [
   {
     name: "successor-is-ready-early",
     file: "node/autoMembership.ts",
-    find: " && PeerPlan.predecessorsOf(members, id).length === 0",
+    find: " && predecessorsOf(members, id).length === 0",
     replace: "",
     removes: "starts the application only once the predecessor has left",
     test: volumes
