@@ -4,12 +4,12 @@
  * The requesting node records the reason before its request, so the record needs no support from the leader, and
  * survives a change of leader. The leader records the outcome, as it does for an operator.
  */
-import { hostOf } from "@effect-raft/storage/shared/OtherLogs"
 import { Membership } from "effect-raft/engine"
 import * as Raft from "effect-raft/Raft"
 import { actions } from "effect-raft/shared/MembershipManager"
+import { hostOf, predecessorsOf } from "effect-raft/shared/PeerList"
 import * as Effect from "effect/Effect"
-import { predecessorsOf, type Replace } from "./peerPlan.ts"
+import type { Replace } from "./peerPlan.ts"
 
 /** The name to which the history attributes automatic changes. */
 export const author = "RAFT_AUTO_MEMBERSHIP"
