@@ -9,7 +9,7 @@ import * as Resizing from "./resizing.ts"
 
 export type Options = JoinAttempt.Options
 
-/** A member serves even if its attempts fail, so it warns once: by default after a minute, which outlasts DNS caches. */
+/** A member serves even if its attempts fail, so it warns once, after DNS caches have had a minute to expire. */
 const repeatsBeforeWarning = 22
 
 /** Ends once the node has joined. A node joins only after a start, so an operator can still remove it. */

@@ -74,7 +74,7 @@ const handOverIfMoved = Effect.fnUntraced(function*(contacts: ReadonlyArray<Cont
   if ((yield* faultOfAddress(own.address, id, options)) !== undefined) yield* raft.transfer(successor.id)
 })
 
-/** Returns the stage that the node has reached. A request lasts until the node has caught up, so `report` precedes it. */
+/** Returns the next stage. A request lasts until the node has caught up, so `report` precedes it. */
 export const run = Effect.fnUntraced(
   function*(options: Options, report: (stage: JoinStage) => void) {
     const { electionTimeout, peers } = options
