@@ -17,6 +17,7 @@
  * @since 0.1.0
  */
 import type { LogPosition } from "effect-raft/engine"
+import { hostOf } from "effect-raft/shared/PeerList"
 import type { Past, Self } from "effect-raft/Transport"
 import type * as Result from "effect/Result"
 import type { Buffer } from "node:buffer"
@@ -272,7 +273,9 @@ export const judge = (
   if (hello.cluster !== own.cluster) {
     return refuse("Cluster", `${hello.node} is in cluster ${hello.cluster}, ${own.node} in ${own.cluster}`)
   }
-  if (hello.node === own.node) return refuse("Self", `both nodes have the name ${own.node}`)
+  // A replacement reaches itself when it dials its predecessor. That is a wrong name, and not a duplicate ID.
+  const seeksPredecessor = hello.expected !== own.node && hostOf(hello.expected) === hostOf(own.node)
+  if (hello.node === own.node && !seeksPredecessor) return refuse("Self", `both nodes have the name ${own.node}`)
   if (dialled !== undefined && dialled !== anyNode && hello.node !== dialled) {
     return refuse("Name", `${dialled} was dialled, and ${hello.node} answered`)
   }

@@ -34,6 +34,8 @@ describe("the log", () => {
     ["app-1-0123abcd", "app-1-ffff0000", "Info a: not connected"],
     ["app-1", "app-1-ffff0000", "Info a: not connected"],
     ["app-1-0123abcd", "app-2-ffff0000", "Warn a: refused"],
+    ["m-0123abcd", "m", "Info a: not connected"],
+    ["m", "m", "Warn a: refused"],
     ["app-1", "app-11", "Warn a: refused"]
   ])("when %s is dialled and %s answers, reports %s", (expected, node, line) => {
     const { lines, log } = make()
