@@ -151,7 +151,7 @@ const asNonMember = (state: State): string => {
     : `${id} is not a voter or a learner: it was removed, or has not yet received the entry that adds it. ${members}`
 }
 
-/** A node that a leader has added finds itself in its membership only once it has received the snapshot or the entry. */
+/** An added node finds itself in its membership only once it has received the snapshot, or the entry that adds it. */
 const catchUpOf = ({ commit, heardLeaderAt, id, leader, log, now, receiving, settings }: State): string | undefined => {
   if (receiving !== undefined && receiving.snapshot.index > commit) {
     const { received, snapshot: { size } } = receiving
