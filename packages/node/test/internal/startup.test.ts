@@ -1,11 +1,11 @@
 /** What a node logs while it waits to start, on an in-memory network. */
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Layer, Logger } from "effect"
+import { Context, Effect, Exit, Fiber, Layer, Logger, Scope } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, RaftConfig } from "effect-raft"
 import { TestClock } from "effect/testing"
 import * as Startup from "../../src/internal/startup.ts"
 
-it.effect("a node that has been added logs the progress of its snapshot instead of asking to be added", () =>
+it.effect("a node that has been added logs the progress of its snapshot, and the loss of its leader", () =>
   Effect.gen(function*() {
     const lines: Array<string> = []
     const network = Layer.succeed(MemoryNetwork.MemoryNetwork, MemoryNetwork.make({ delay: [200, 200] }))
@@ -24,7 +24,9 @@ it.effect("a node that has been added logs the progress of its snapshot instead 
         Effect.forkScoped
       )
     const lastWait = () => lines.findLast((line) => line.startsWith("n2 is waiting")) ?? ""
-    const first = yield* start({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1:1" }] } })
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    const bootstrap = { members: [{ id: "n1", address: "n1:1" }] }
+    const first = yield* Scope.provide(start({ id: "n1", bootstrap }), scope)
     yield* start({ id: "n2" })
     yield* TestClock.adjust("9 seconds")
     assert.include(lastWait(), "effect-raft add")
@@ -33,4 +35,8 @@ it.effect("a node that has been added logs the progress of its snapshot instead 
     yield* Effect.forkScoped(Effect.andThen(raft.snapshot, raft.addLearner({ id: "n2", address: "n2:1" })))
     yield* TestClock.adjust("4 seconds")
     assert.match(lastWait(), /to start: n2 has received [1-9]\d* of \d+ bytes \(\d+%\) of the leader's snapshot$/)
+
+    yield* Effect.forkScoped(Scope.close(scope, Exit.void))
+    yield* TestClock.adjust("40 seconds")
+    assert.match(lastWait(), /snapshot; it has lost its leader/)
   }))
