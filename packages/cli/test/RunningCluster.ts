@@ -15,13 +15,17 @@ export const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
 export interface Options extends TestNodes.Options {
   /** The nodes listed in `RAFT_members`. Default: all initial members. */
   readonly seeds?: ReadonlyArray<string>
+  /** The CLI's environment variables, instead of `RAFT_members`. */
+  readonly environment?: Record<string, string>
 }
 
 export const make = Effect.fnUntraced(function*(options: Options = {}) {
   const nodes = yield* TestNodes.make(options)
   yield* nodes.awaitLeader
   const seeds = options.seeds ?? options.ids ?? ["n1", "n2", "n3"]
-  const environment = ConfigProvider.fromEnvRecord({ RAFT_members: seeds.map((id) => `${id}=${id}:1`).join() })
+  const environment = ConfigProvider.fromEnvRecord(
+    options.environment ?? { RAFT_members: seeds.map((id) => `${id}=${id}:1`).join() }
+  )
 
   const provided = <A, E, R>(effect: Effect.Effect<A, E, R>, stdio: Partial<Stdio.Stdio>) =>
     effect.pipe(

@@ -29,7 +29,7 @@ export const flags = {
   nodes: Flag.String("nodes").pipe(
     Flag.withMetavar("ID=HOST:PORT,…"),
     Flag.withDescription(
-      "Nodes to connect to, or a single HOST:PORT (default: RAFT_MEMBERS, then the address in RAFT_TCP_LISTEN)"
+      "Nodes to connect to, or a single HOST:PORT (default: RAFT_MEMBERS, then RAFT_TCP_LISTEN, then RAFT_PEERS)"
     ),
     Flag.optional
   ),
@@ -99,11 +99,18 @@ export const localAddress = (listen: string): string => {
   return endpoint.host.includes(":") ? `[::1]:${endpoint.port}` : `127.0.0.1:${endpoint.port}`
 }
 
-/** The default for `--nodes`. A node that joined later has no `RAFT_MEMBERS`, so its listen address is used. */
+/**
+ * The default for `--nodes`. A node that joined later has no `RAFT_MEMBERS`, so its listen address is used. Only the
+ * addresses in `RAFT_PEERS` are used, because its names are not node IDs.
+ */
 const defaultNodes = Effect.gen(function*() {
   const members = yield* setting("RAFT_members")
+  if (members !== undefined) return members
   const listen = yield* setting("RAFT_TCP_listen")
-  return members ?? (listen === undefined ? undefined : localAddress(listen))
+  if (listen !== undefined) return localAddress(listen)
+  const peers = yield* setting("RAFT_peers")
+  if (peers === undefined) return undefined
+  return (yield* Effect.fromResult(MemberList.parse(peers))).map(({ address }) => address).join()
 })
 
 /** Timeout for probing a node at a new address, in milliseconds. */
