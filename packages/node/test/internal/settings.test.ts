@@ -53,6 +53,10 @@ it.effect.each([
   { env: { ...exposed, ...secret, RAFT_TCP_IS_SECRET_OPTIONAL: "true" }, error: "could act as a node" },
   { env: { RAFT_ID: "a", RAFT_MEMBERS: "a=a.invalid:1" }, error: "could act as a node" },
   { env: { RAFT_MEMBERS: "n1=127.0.0.1:1" }, error: "RAFT_ID is missing" },
+  {
+    env: parseEnv("RAFT_ID=n1\nRAFT_AUTO_MEMBERSHIP=true\nRAFT_PEERS=n1=127.0.0.1:1,\nn2=127.0.0.1:2"),
+    error: "RAFT_PEERS continues on a second line"
+  },
   { env: { RAFT_ID: "b", RAFT_PEERS: "a=127.0.0.1:1" }, error: "must be one of a" },
   { env: { RAFT_MEMBERS: "a=127.0.0.1:1", RAFT_PEERS: "a=127.0.0.1:1" }, error: "remove one" },
   { env: { ...exposed, ...secret, RAFT_ID: undefined }, error: "RAFT_ID is missing" },

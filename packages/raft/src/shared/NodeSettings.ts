@@ -4,4 +4,5 @@
  * @since 0.6.0
  */
 export { logInvalid, members, optional, readGiven, reject } from "../internal/hosting/envConfig.ts"
+export { check as checkWrappedList } from "../internal/hosting/wrappedMembers.ts"
 export { NodeLocation } from "../internal/observability/status/startLog.ts"

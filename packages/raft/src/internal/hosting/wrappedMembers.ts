@@ -20,11 +20,15 @@ const isSimilar = (id: string, other: string): boolean =>
   withoutDigits(id) === withoutDigits(other) || id.slice(0, -1) === other.slice(0, -1)
 
 /** Fails if another variable continues the list. A trailing separator alone is valid, but causes a warning. */
-export const check = Effect.fnUntraced(function*(members: ReadonlyArray<Named>) {
+export const check = Effect.fnUntraced(function*(
+  members: ReadonlyArray<Named>,
+  setting: "RAFT_members" | "RAFT_peers" = "RAFT_members"
+) {
+  const name = setting.toUpperCase()
   const provider = yield* ConfigProvider.ConfigProvider
   const load = (path: ReadonlyArray<string>) =>
     Effect.mapError(provider.load(path), (error) => new Config.ConfigError(error))
-  const endsWithSeparator = /[,;]$/.test(yield* Environment.setting("RAFT_members", Environment.text))
+  const endsWithSeparator = /[,;]$/.test(yield* Environment.setting(setting, Environment.text))
   const root = yield* load([])
   for (const key of root?._tag === "Record" ? root.keys : []) {
     const id = key.replace(/^[,;]\s*/, "")
@@ -33,13 +37,13 @@ export const check = Effect.fnUntraced(function*(members: ReadonlyArray<Named>) 
       !hasSeparator || members.some((member) => member.id === id) || !members.some((member) => isSimilar(id, member.id))
     ) continue
     if (!continuation.test((yield* load([key]))?.value ?? "")) continue
-    const message = `RAFT_MEMBERS continues on a second line, which would be ignored: ${id} is a separate variable. ` +
+    const message = `${name} continues on a second line, which would be ignored: ${id} is a separate variable. ` +
       "Put the whole list on one line"
     return yield* Effect.fail(new Config.ConfigError(new ConfigProvider.SourceError({ message })))
   }
   if (!endsWithSeparator) return
   const ids = members.map(({ id }) => id).join(", ")
   yield* Effect.logWarning(
-    `RAFT_MEMBERS ends with a separator after ${ids}. If it has a second line, that line is ignored`
+    `${name} ends with a separator after ${ids}. If it has a second line, that line is ignored`
   )
 })
