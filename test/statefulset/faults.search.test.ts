@@ -3,6 +3,9 @@ import { it } from "@effect/vitest"
 import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import { search } from "./Search.ts"
 
-it.each(Seeds.several(20, 100, 5))("keeps one cluster and all writes under random faults, seed %i", (seed) => {
-  search(seed)
-})
+it.each(Seeds.keeping([62, 76], Seeds.several(20, 100, 5)))(
+  "keeps one cluster and all writes under random faults, seed %i",
+  (seed) => {
+    search(seed)
+  }
+)

@@ -116,3 +116,23 @@ scenario("asks for Parallel when OrderedReady withholds the quorum after an outa
   cluster.policy = "Parallel"
   yield* cluster.settle()
 })
+
+scenario("asks for the replicas, not a recovery, when a volume is lost during 5 to 3 in one step", function*(cluster) {
+  yield* cluster.begin(5)
+  cluster.preStop = 0
+  cluster.apply(3)
+  yield* cluster.swapVolume("p2")
+  yield* sleep(15)
+  assert.include(cluster.logOf("p2"), "omits the voters p3, p4")
+  cluster.apply(5, list(3))
+  yield* cluster.settle("p0 p1 p2 p3? p4?")
+})
+
+scenario("asks for a restart of the old pods when it grows onto new addresses", function*(cluster) {
+  yield* cluster.begin(1)
+  cluster.apply(3, list(3, "b"), "b")
+  yield* cluster.stays("p0")
+  assert.include(cluster.logOf("p2"), "restart them with this list")
+  yield* cluster.delete("p0")
+  yield* cluster.settle()
+})

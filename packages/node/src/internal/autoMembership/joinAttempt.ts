@@ -56,9 +56,10 @@ const leaderAmong = (
   if (contacts.some(({ leader, membership }) => leader !== undefined && membership.origin !== undefined)) {
     return Result.fail(JoinStage.ForeignData())
   }
+  const known = own.members.length > 0 ? own : related[0]?.membership ?? own
   return Result.fail(JoinStage.NoLeader({
     silent: peers.filter((peer) => !contacts.some(({ address }) => address === peer.address)).map(({ id }) => id),
-    unlisted: PeerPlan.unlistedVoters(own, peers.map(({ id }) => id))
+    unlisted: PeerPlan.unlistedVoters(known, peers.map(({ id }) => id))
   }))
 }
 

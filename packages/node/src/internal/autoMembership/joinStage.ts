@@ -32,7 +32,8 @@ const describeNoLeader = ({ silent, unlisted }: Data.TaggedEnum.Value<JoinStage,
       "volumes and this list (restore `replicas`), and stop them once they are learners"
   }
   const start = silent.length === 0 ? "" : `, and there is no response from ${silent.join(", ")}. ` +
-    "A StatefulSet needs `podManagementPolicy: Parallel` to start them while this pod waits"
+    "A StatefulSet needs `podManagementPolicy: Parallel` to start them while this pod waits. " +
+    "If their addresses have changed, restart them with this list"
   return `no peer has a leader${start}. If most voters have lost their volumes, see \`effect-raft recover\``
 }
 
