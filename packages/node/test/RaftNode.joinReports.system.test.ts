@@ -71,6 +71,12 @@ describe.concurrent("automatic membership", () => {
       yield* Effect.forEach(added, (pod) => pod.stop)
       yield* first.logs("restore `replicas`")
       assert.include(yield* reasonsAt(addresses[0]), "restore `replicas`")
+
+      yield* first.stop
+      const restarted = yield* start(0, { ...auto, RAFT_PEERS: TcpPods.listOf(addresses.slice(0, 1)) })
+      yield* restarted.logs("omits the voters")
+      yield* TcpPods.until(Effect.map(reasonsAt(addresses[0]), (reasons) => reasons.includes("pre-vote")))
+      assert.lengthOf((yield* reasonsAt(addresses[0])).split("restore `replicas`"), 2)
     }))
 
   it.live("tells an operator to stop a removed node, but not while that node joins again", () =>

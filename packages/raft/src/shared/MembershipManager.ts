@@ -19,8 +19,8 @@ import type { Fatal, MembershipError, NotLeader, Unknown } from "../RaftError.ts
 export interface MembershipManager {
   /** What the node waits for, or undefined once it has joined. */
   readonly whyNotJoined: () => string | undefined
-  /** The remedy for an election without a quorum. */
-  readonly quorumAdvice: string
+  /** The remedy for an election without a quorum, unless `whyNotJoined` gives it. */
+  readonly quorumAdvice: () => string | undefined
 }
 
 /**

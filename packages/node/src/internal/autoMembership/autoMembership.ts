@@ -3,8 +3,9 @@ import * as Raft from "effect-raft/Raft"
 import { predecessorsOf } from "effect-raft/shared/PeerList"
 import * as Polling from "effect-raft/shared/Polling"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as JoinAttempt from "./joinAttempt.ts"
-import { delayAfter, describe, JoinStage } from "./joinStage.ts"
+import { delayAfter, describe, hasQuorumAdvice, JoinStage } from "./joinStage.ts"
 import * as Resizing from "./resizing.ts"
 
 export type Options = JoinAttempt.Options
@@ -28,6 +29,18 @@ const join = Effect.fnUntraced(function*(options: Options, report: (stage: JoinS
   }
 })
 
+/** Nothing awaits a loop, so it must report its own defects, such as an exception in a custom transport. */
+const forkLoop = <E, R>(node: string, activity: string, loop: Effect.Effect<void, E, R>) =>
+  loop.pipe(
+    Effect.as(true),
+    Effect.catchDefect((defect) =>
+      Effect.as(Effect.logError(`automatic membership failed while ${activity}, and will try again`, defect), false)
+    ),
+    Effect.repeat({ until: (hasEnded) => hasEnded, schedule: Schedule.spaced("10 seconds") }),
+    Effect.annotateLogs({ node }),
+    Effect.forkScoped
+  )
+
 /** `Raft.ready` comes first, because the membership on a volume that returns can be stale. */
 const hasJoined = Effect.gen(function*() {
   yield* Raft.ready
@@ -43,10 +56,10 @@ const hasJoined = Effect.gen(function*() {
 export const start = Effect.fnUntraced(function*(options: Options) {
   const { id } = yield* (yield* Raft.Raft).status
   let stage: JoinStage = JoinStage.Searching()
-  yield* Effect.forkScoped(Effect.annotateLogs(Resizing.run(options.electionTimeout), { node: id }))
-  yield* Effect.forkScoped(Effect.annotateLogs(join(options, (next) => void (stage = next)), { node: id }))
+  yield* forkLoop(id, "resizing", Resizing.run(options.electionTimeout))
+  yield* forkLoop(id, "joining", join(options, (next) => void (stage = next)))
   const wait = Effect.gen(function*() {
     while (!(yield* hasJoined)) yield* Effect.sleep(options.electionTimeout / 2)
   })
-  return { wait, reason: () => describe(stage) }
+  return { wait, reason: () => describe(stage), hasQuorumAdvice: () => hasQuorumAdvice(stage) }
 })

@@ -37,6 +37,9 @@ const describeNoLeader = ({ silent, unlisted }: Data.TaggedEnum.Value<JoinStage,
   return `no peer has a leader${start}. If most voters have lost their volumes, see \`effect-raft recover\``
 }
 
+/** Whether the description has the remedy for scaling down in one step. */
+export const hasQuorumAdvice = (stage: JoinStage): boolean => stage._tag === "NoLeader" && stage.unlisted.length > 0
+
 /** What the node waits for, as a clause about the node. */
 export const describe: (stage: JoinStage) => string = JoinStage.$match({
   Searching: () => "it is looking for the leader",
