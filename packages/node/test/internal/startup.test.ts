@@ -12,7 +12,7 @@ it.effect("a node that has been added logs the progress of its snapshot, and the
     const start = (node: Raft.Options) =>
       Startup.layer([], {
         node,
-        migrate: undefined,
+        migrate: undefined as Effect.Effect<void> | undefined,
         layers: Layer.mergeAll(
           Layer.fresh(MemoryStorage.layer),
           Layer.provide(MemoryNetwork.layerTransport, network),
