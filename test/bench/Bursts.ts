@@ -46,6 +46,8 @@ export interface Plan {
   readonly length: number
   /** How long all subjects idle before each burst, in milliseconds. */
   readonly pause?: number
+  /** Whether a rate covers all calls of a burst, and the time until all of the subject's processes are idle. */
+  readonly isTimedUntilIdle?: true
   readonly figures: (totals: ReadonlyArray<Total>) => Measured
 }
 
@@ -86,9 +88,19 @@ const burst = async (
   return { ...load, millis: CpuTime.millis(processes) - before }
 }
 
-const warmUp = async (subject: RunningSubject, { calls = 0, seconds = 0, ...stage }: WarmUp): Promise<void> => {
+/** Runs a burst, and adds the work that remains after its last reply: that of followers and garbage collectors. */
+const burstUntilIdle: typeof burst = async (subject, stage, how) => {
+  const [start, before] = [performance.now(), CpuTime.millis(subject.processes)]
+  const load = await burst(subject, stage, how)
+  const untilLastReply = performance.now() - start
+  const deferred = await CpuTime.untilIdle(CpuTime.intervals(subject.processes), timeout)
+  const millis = CpuTime.millis(subject.processes) - before
+  return { ...load, operations: load.all, seconds: (untilLastReply + deferred) / 1000, millis }
+}
+
+const warmUp = async (run: typeof burst, subject: RunningSubject, { calls = 0, seconds = 0, ...stage }: WarmUp) => {
   const end = performance.now() + 1000 * seconds
-  for (let done = 0; done < calls || performance.now() < end;) done += (await burst(subject, stage, "400")).all
+  for (let done = 0; done < calls || performance.now() < end;) done += (await run(subject, stage, "400")).all
 }
 
 /** Throughput and CPU time come from the sums, so they include rare work such as snapshots. */
@@ -99,25 +111,39 @@ export const totalOf = (stage: Stage, bursts: ReadonlyArray<Burst>): Total => {
   return { ...stage, perSecond, p50: median("p50"), p99: median("p99"), cpuTime: 1000 * sum("millis") / sum("all") }
 }
 
-/** Measures all subjects in interleaved bursts, and returns the results of each. */
+/**
+ * Measures all subjects in interleaved bursts, and returns each subject's results by round. All rounds of a stage
+ * precede the next stage, which may change the data.
+ */
 export const interleave = async (
   plan: Plan,
-  subjects: ReadonlyArray<RunningSubject>
-): Promise<ReadonlyArray<Measured>> => {
-  for (const stage of plan.warmUps) for (const subject of subjects) await warmUp(subject, stage)
-  const all = subjects.map((subject) => ({ subject, totals: [] as Array<Total>, bursts: [] as Array<Burst> }))
+  subjects: ReadonlyArray<RunningSubject>,
+  rounds: number
+): Promise<ReadonlyArray<ReadonlyArray<Measured>>> => {
+  const run = plan.isTimedUntilIdle ? burstUntilIdle : burst
+  for (const stage of plan.warmUps) for (const subject of subjects) await warmUp(run, subject, stage)
+  const all = subjects.map((subject) => ({
+    subject,
+    byRound: Array.from({ length: rounds }, (): Array<Total> => []),
+    bursts: [] as Array<Burst>
+  }))
   for (const stage of plan.stages) {
-    for (let i = 0; i < plan.bursts; i++) {
+    for (let i = 0; i < rounds * plan.bursts; i++) {
       // Alternates the order, because one subject's deferred work disturbs the next.
       for (const { bursts, subject } of i % 2 === 0 ? all : all.toReversed()) {
         if (plan.pause !== undefined) await sleep(plan.pause)
-        bursts.push(await burst(subject, stage, String(plan.length)))
+        bursts.push(await run(subject, stage, String(plan.length)))
       }
     }
-    for (const { bursts, totals } of all) totals.push(totalOf(stage, bursts.splice(0)))
+    for (const { bursts, byRound } of all) {
+      for (const totals of byRound) totals.push(totalOf(stage, bursts.splice(0, plan.bursts)))
+    }
   }
-  const figures: Array<Measured> = []
-  for (const { subject, totals } of all) figures.push([...plan.figures(totals), ...await subject.afterBursts?.() ?? []])
+  const figures: Array<ReadonlyArray<Measured>> = []
+  for (const { byRound, subject } of all) {
+    const further = await subject.afterBursts?.() ?? []
+    figures.push(byRound.map((totals) => [...plan.figures(totals), ...further]))
+  }
   return figures
 }
 
@@ -131,14 +157,18 @@ export const profile = async ({ stages }: Plan, subject: RunningSubject): Promis
 }
 
 /** Describes a plan's methodology. */
-export const describe = ({ length, bursts, warmUps }: Plan): string => {
+export const describe = ({ bursts, isTimedUntilIdle, length, warmUps }: Plan): string => {
   const warmUpStages = warmUps.map(({ callers, calls, seconds, work }) =>
     `\`${work}\` by ${counted(callers, "caller")} for ${
       calls === undefined ? `${seconds} s` : `${calls.toLocaleString("en-US")} calls`
     }`
   )
-  return `All subjects are started together and measured in turn. Each result of a round comes from ${bursts} bursts of `
-    + `${length} ms, each preceded by ${length / 4} ms of unmeasured load. Warm-up: `
+  const timing = isTimedUntilIdle
+    ? `${length + length / 4} ms. The clock runs on while the subject's processes finish their work, until together `
+      + "they use less than a third of a core"
+    : `${length} ms, each preceded by ${length / 4} ms of unmeasured load`
+  return "All subjects are started together and measured in turn. Each result of a round comes from "
+    + `${counted(bursts, "burst")} of ${timing}. Warm-up: `
     + `${warmUpStages.join(", ")}. CPU time is per call, summed over all of a subject's processes.`
 }
 

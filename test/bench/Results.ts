@@ -20,6 +20,18 @@ export interface Results {
   readonly ratios: ReadonlyArray<Ratio>
 }
 
+/** The subject that `--beside` adds. */
+export const otherCheckout = "other checkout"
+
+/** Removes what `--beside` added, so that one run serves both a comparison and the docs. */
+export const withoutOtherCheckout = (results: Results): Results => ({
+  ...results,
+  command: results.command.replace(/ --beside[ =].*?(?= --|$)/, ""),
+  contestants: results.contestants.filter(({ name }) => name !== otherCheckout),
+  rows: results.rows.filter(({ contestant }) => contestant !== otherCheckout),
+  ratios: results.ratios.filter(({ against }) => against !== otherCheckout)
+})
+
 export const commit = (): string =>
   execFileSync("git", ["describe", "--always", "--dirty", "--exclude=*"], {
     cwd: import.meta.dirname,

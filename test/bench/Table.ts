@@ -33,6 +33,8 @@ export interface Options {
   readonly nodes: string
   /** The values of the table's own flags. */
   readonly flags: Readonly<Record<string, string>>
+  /** The one of the table's `dataSets` that is being measured. */
+  readonly dataSet?: string
 }
 
 export interface Table {
@@ -45,6 +47,8 @@ export interface Table {
   readonly isBundled?: true
   /** The table's own flags, with their defaults. */
   readonly flags?: Readonly<Record<string, string>>
+  /** Data that takes long to load. The interleaved subjects start once for each data set, instead of each round. */
+  readonly dataSets?: ReadonlyArray<string>
   readonly contestants: ReadonlyArray<Subject>
   readonly plan?: (options: Options) => Plan
 }

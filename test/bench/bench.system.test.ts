@@ -6,10 +6,13 @@ import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import * as Bursts from "./Bursts.ts"
+import * as CpuTime from "./CpuTime.ts"
 import * as JobBursts from "./JobBursts.ts"
 import * as LogCheck from "./LogCheck.ts"
 import * as SqlSchema from "./nodes/sqlSchema.ts"
 import * as Report from "./Report.ts"
+import * as Results from "./Results.ts"
 import * as Soak from "./Soak.ts"
 import * as SqlCheck from "./SqlCheck.ts"
 import { ours, ratios, type Sample } from "./Statistics.ts"
@@ -52,6 +55,51 @@ it("a ratio is computed within a round, so drift between rounds cancels out", ()
   const samples = [sample(ours, 1, 30), sample("them", 1, 20), sample(ours, 2, 300), sample("them", 2, 200)]
 
   assert.deepStrictEqual(ratios(samples), [{ ...row, against: "them", median: 1.5, low: 1.5, high: 1.5 }])
+})
+
+it("a run beside another checkout is published without that checkout", () => {
+  const alone = Report.read(join(docs, "performance"), "table")
+  const name = Results.otherCheckout
+  const beside = {
+    ...alone,
+    command: `${alone.command} --beside ../an old release`,
+    contestants: [...alone.contestants, { name, settings: "../an old release" }],
+    rows: alone.rows.flatMap((row) => [row, { ...row, contestant: name }]),
+    ratios: alone.ratios.flatMap((ratio) => [ratio, { ...ratio, against: name }])
+  }
+
+  assert.deepStrictEqual(Results.withoutOtherCheckout(beside), alone)
+})
+
+it("rounds that share their subjects alternate between them, and finish a stage before the next", async () => {
+  let turn = 0
+  const request = () => Promise.resolve(JSON.stringify({ operations: ++turn, seconds: 1 }))
+  const plan: Bursts.Plan = {
+    warmUps: [],
+    stages: [{ work: "update", callers: 1 }, { work: "insert", callers: 1 }],
+    bursts: 1,
+    length: 1,
+    figures: (totals) => totals.map(({ perSecond, work }) => ({ what: work, unit: "turn", value: perSecond }))
+  }
+
+  const results = await Bursts.interleave(plan, [{ request, processes: [] }, { request, processes: [] }], 2)
+
+  const turns = results.map((rounds) => rounds.map((figures) => figures.map(({ value }) => value)))
+  assert.deepStrictEqual(turns, [[[1, 5], [4, 8]], [[2, 6], [3, 7]]])
+})
+
+describe("the work after a burst", () => {
+  const busyTime = (cores: ReadonlyArray<number>) =>
+    CpuTime.untilIdle(cores.map((share) => ({ length: 50, used: 50 * share })), 200)
+
+  it("excludes heartbeats and pauses, and includes the work after a short pause", async () => {
+    assert.strictEqual(await busyTime([0.1, 0, 0.1, 2]), 0)
+    assert.strictEqual(await busyTime([2, 1, 0, 0, 1, 0, 0, 0]), 150)
+  })
+
+  it("fails if it outlasts the timeout", async () => {
+    await expect(busyTime([1, 1, 1, 1, 0, 0, 0])).rejects.toThrow("still busy after 200 ms")
+  })
 })
 
 describe("a soak test", () => {

@@ -10,7 +10,9 @@
  *     --profile               prints a CPU profile of the process with the effect-raft callers
  *     --beside ../other       also runs the same programs on the packages of another checkout
  *
- * Results are saved in `results/bench`, and those of quick or partial runs in `results/bench/trials`.
+ * Results are saved in `results/bench`, and those of quick or partial runs in `results/bench/trials`. The figures
+ * of another checkout are saved only as a trial.
+ *
  * `pnpm bench record` copies those of the published tables into the docs, where the other tables keep theirs. Run
  * nothing else during a measurement: other load distorts even the ratios within a run.
  */
@@ -75,15 +77,13 @@ const read = async (args: ReadonlyArray<string>): Promise<Invocation | undefined
     rounds: Number(values.rounds ?? (values.quick ? table.rounds.quick : table.rounds.full)),
     isWanted: ({ name }) => only?.some((each) => name.includes(each === "ours" ? ours : each)) ?? true,
     beside: values.beside,
-    isTrial: values.quick || values.profile || only !== undefined || values.beside !== undefined
+    isTrial: values.quick || values.profile || only !== undefined
   }
 }
 
 /** The flags that differ from their defaults. A run with any is recorded as a separate variant. */
 const variantOf = ({ options, table }: Invocation): ReadonlyArray<string> =>
   Object.entries(options.flags).filter(([flag, value]) => value !== table.flags?.[flag]).map((flag) => flag.join(" "))
-
-const other = "other checkout"
 
 /** The table's subjects, plus effect-raft from another checkout if requested. */
 const subjectsOf = async ({ beside, isWanted, table }: Invocation): Promise<ReadonlyArray<Subject>> => {
@@ -92,7 +92,7 @@ const subjectsOf = async ({ beside, isWanted, table }: Invocation): Promise<Read
   if (beside === undefined) return contestants.filter(isWanted)
   if (own === undefined || !("enter" in own || own.runsBeside)) throw new Error("this table does not support --beside")
   const nodes = isBundled ? await Checkout.bundledNodesOn(beside) : Checkout.nodesOn(beside)
-  const named = { name: other, settings: beside }
+  const named = { name: Results.otherCheckout, settings: beside }
   const added: Subject = "enter" in own
     ? { ...named, enter: (options, body) => own.enter({ ...options, nodes }, body) }
     : { ...named, measure: (options) => own.measure({ ...options, nodes }) }
@@ -101,19 +101,29 @@ const subjectsOf = async ({ beside, isWanted, table }: Invocation): Promise<Read
 
 /** Starts the subjects one by one, and measures them in interleaved bursts. */
 const inBursts = (
-  { options, table }: Pick<Invocation, "options" | "table">,
+  { options, rounds, table }: Pick<Invocation, "options" | "rounds" | "table">,
   [next, ...others]: ReadonlyArray<{ readonly name: string; readonly enter: Bursts.Enter }>,
   subjects: ReadonlyArray<Bursts.RunningSubject> = []
-): Promise<ReadonlyArray<Measured>> => {
+): Promise<ReadonlyArray<ReadonlyArray<Measured>>> => {
   const plan = table.plan?.(options)
   if (plan === undefined) return Promise.resolve([])
-  if (next === undefined) return Bursts.interleave(plan, subjects)
+  if (next === undefined) return Bursts.interleave(plan, subjects, rounds)
   return next.enter(options, async (subject) => {
-    const figures = await inBursts({ options, table }, others, [...subjects, subject])
+    const figures = await inBursts({ options, rounds, table }, others, [...subjects, subject])
     if (options.isProfiled && next.name === ours) await Bursts.profile(plan, subject)
     return figures
   })
 }
+
+/** Lists each start of the subjects, with the rounds that it serves. */
+const startsOf = ({ options, rounds, table }: Invocation) =>
+  table.dataSets?.map((dataSet) => ({ label: dataSet, first: 1, rounds, options: { ...options, dataSet } }))
+    ?? Array.from({ length: rounds }, (_, at) => ({
+      label: `round ${at + 1} of ${rounds}`,
+      first: at + 1,
+      rounds: 1,
+      options
+    }))
 
 /** Runs all rounds, measuring every subject in each. */
 const runRounds = async (invocation: Invocation) => {
@@ -126,12 +136,14 @@ const runRounds = async (invocation: Invocation) => {
   }
   const together = present.filter((each) => "enter" in each)
   const samples: Array<Sample> = []
-  for (let round = 1; round <= invocation.rounds; round++) {
-    console.error(`round ${round} of ${invocation.rounds}`)
-    const figures = await inBursts(invocation, together)
+  for (const { first, label, options, rounds } of startsOf(invocation)) {
+    console.error(label)
+    const figures = await inBursts({ options, rounds, table: invocation.table }, together)
     for (const each of present) {
-      const measured = "enter" in each ? figures[together.indexOf(each)] ?? [] : await each.measure(invocation.options)
-      for (const figure of measured) samples.push({ ...figure, contestant: each.name, round })
+      const byRound = "enter" in each ? figures[together.indexOf(each)] ?? [] : [await each.measure(options)]
+      for (const [at, measured] of byRound.entries()) {
+        for (const figure of measured) samples.push({ ...figure, contestant: each.name, round: first + at })
+      }
     }
   }
   return { absent, present, samples }
@@ -147,7 +159,7 @@ if (invocation === undefined) {
   console.log(usage())
   process.exit(process.argv.length > 2 ? 2 : 0)
 }
-const { isTrial, options, rounds, table } = invocation
+const { beside, isTrial, options, rounds, table } = invocation
 const variant = variantOf(invocation)
 const { absent, present, samples } = await runRounds(invocation)
 const results: Results.Results = {
@@ -166,6 +178,9 @@ const results: Results.Results = {
 }
 console.log(Results.print(results))
 const name = [table.name, ...variant].join("-").replaceAll(/[ ,]/g, "-")
-const outputFolder = isTrial ? join(folder, "trials") : folder
-mkdirSync(outputFolder, { recursive: true })
-writeFileSync(join(outputFolder, `${name}.json`), `${JSON.stringify(results, undefined, 2)}\n`)
+const save = (target: string, saved: Results.Results): void => {
+  mkdirSync(target, { recursive: true })
+  writeFileSync(join(target, `${name}.json`), `${JSON.stringify(saved, undefined, 2)}\n`)
+}
+if (isTrial || beside !== undefined) save(join(folder, "trials"), results)
+if (!isTrial) save(folder, Results.withoutOtherCheckout(results))

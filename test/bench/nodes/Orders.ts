@@ -1,5 +1,8 @@
-/** The service of `pnpm bench table`: rows of eight fields, and three indexes, of which one is unique. */
-import { Result, Schema } from "effect"
+/**
+ * The service of `pnpm bench table`: rows of eight fields, and three indexes, of which one is unique. The rows are
+ * structs, or classes with dates if the program's last argument is `classes`.
+ */
+import { DateTime, Result, Schema } from "effect"
 import { Replicated, Table } from "effect-raft"
 
 export const tenants = 100
@@ -7,16 +10,30 @@ export const pageSize = 50
 /** The number of distinct expiry times. */
 export const times = 1_000_003
 
-const Order = Schema.Struct({
+const hasClasses = process.argv.at(-1) === "classes"
+
+type Time = number | DateTime.Utc
+const Time: Schema.Codec<Time> = hasClasses ? Schema.DateTimeUtc : Schema.Int
+
+export const timeOf = (seconds: number): Time => hasClasses ? DateTime.makeUnsafe(1.8e12 + 1000 * seconds) : seconds
+
+const Fields = Schema.Struct({
   tenant: Schema.String,
   email: Schema.String,
   title: Schema.String,
   status: Schema.Literals(["open", "paid"]),
   amount: Schema.Int,
-  created: Schema.Int,
-  until: Schema.Int,
+  created: Time,
+  until: Time,
   isGift: Schema.Boolean
 })
+
+class OrderClass extends Schema.Class<OrderClass>("bench/Order")(Fields.fields) {}
+
+type Order = typeof Fields.Type
+const Order: Schema.Codec<Order> = hasClasses ? OrderClass : Fields
+
+const orderOf = (fields: Order): Order => hasClasses ? new OrderClass(fields) : fields
 
 const All = Table.schema(Schema.String, Order, {
   indexes: {
@@ -32,36 +49,38 @@ const Entries = Schema.Array(Schema.Tuple([Schema.String, Order]))
 /** Keys are scattered, as random IDs are. */
 export const keyOf = (n: number) => `order-${(Math.imul(n, 2654435761) >>> 0).toString(16)}`
 
-export const entryOf = (n: number): readonly [string, typeof Order.Type] => [keyOf(n), {
+export const entryOf = (n: number): readonly [string, Order] => [keyOf(n), {
   tenant: `tenant-${n % tenants}`,
   email: `user${n}@example.com`,
   title: `Order number ${n}`,
   status: "open",
   amount: n % 1000,
-  created: n,
-  until: n * 7919 % times,
+  created: timeOf(n),
+  until: timeOf(n * 7919 % times),
   isGift: false
 }]
 
-const credit = (orders: typeof All.Type, key: string, amount: number, until: number) =>
-  Result.getOrThrow(Table.tryModify(orders, key, (row) => ({ ...row, amount: row.amount + amount, until })))
+const credit = (orders: typeof All.Type, key: string, amount: number, until: Time) =>
+  Result.getOrThrow(Table.tryModify(orders, key, (row) => orderOf({ ...row, amount: row.amount + amount, until })))
 
 export class Orders extends Replicated.Service<Orders>()("bench/Orders", {
   state: Schema.Struct({ orders: All }),
   commands: {
-    Insert: Replicated.command({ payload: { entries: Entries } }),
-    Transfer: Replicated.command({ payload: { from: Schema.String, to: Schema.String, until: Schema.Int } })
+    Insert: Replicated.command({ payload: { entries: Schema.Array(Schema.Tuple([Schema.String, Fields])) } }),
+    Transfer: Replicated.command({ payload: { from: Schema.String, to: Schema.String, until: Time } })
   },
   queries: {
     Size: Replicated.query({ success: Schema.Int }),
-    Page: Replicated.query({ payload: { tenant: Schema.String, created: Schema.Int }, success: Entries })
+    Page: Replicated.query({ payload: { tenant: Schema.String, created: Time }, success: Entries })
   }
 }) {
   static readonly layer = Orders.toLayer(
     { orders: Table.empty(All) },
     {
       Insert: ({ orders }, { entries }) => [
-        { orders: entries.reduce((all, [key, row]) => Result.getOrThrow(Table.trySet(all, key, row)), orders) },
+        {
+          orders: entries.reduce((all, [key, row]) => Result.getOrThrow(Table.trySet(all, key, orderOf(row))), orders)
+        },
         undefined
       ],
       Transfer: ({ orders }, { from, to, until }) => [

@@ -23,14 +23,16 @@ const rowsOf = ({ flags, isQuick }: Options): number => {
   return isQuick ? Math.max(minRows, Math.ceil(rows / 10)) : rows
 }
 
+const tableArgs = (options: Options) => [String(rowsOf(options)), options.dataSet ?? "structs"]
+
 type Launcher = (options: Options) => Cluster.Launch
 
 const launchOurs: Launcher = (options) => (nodeArgs) =>
-  Program.node(join(options.nodes, "table.ts"), [...nodeArgs, String(rowsOf(options))], ["--expose-gc"])
+  Program.node(join(options.nodes, "table.ts"), [...nodeArgs, ...tableArgs(options)], ["--expose-gc"])
 
 const launchPeer: Launcher = (options) => (nodeArgs) => ({
   program: Peers.programOf("hashicorp-raft"),
-  args: [...nodeArgs, "table", String(rowsOf(options))]
+  args: [...nodeArgs, "table", ...tableArgs(options)]
 })
 
 const own = { name: ours, settings: "a `Table` in a typed service on `RaftNode`; all defaults" }
@@ -50,16 +52,25 @@ const checkRows = (response: string, expected: number): void => {
 }
 
 /** Inserts come last, because they leave the subjects with tables of different sizes. */
-const works = { update: "updates of two rows", page: "pages of 50 rows", insert: "inserts" }
+const works = {
+  update: "updates of two rows",
+  page: "pages of 50 rows",
+  mix: "pages during writes",
+  insert: "inserts"
+}
 
-const plan = ({ isQuick }: Options): Bursts.Plan => ({
-  warmUps: Object.keys(works).map((work) => ({ work, callers: 16, calls: isQuick ? 1000 : 10_000 })),
-  stages: Object.keys(works).flatMap((work) => [16, 256].map((callers) => ({ work, callers }))),
-  bursts: isQuick ? 1 : 4,
-  length: 600,
+const plan = ({ dataSet, isQuick }: Options): Bursts.Plan => ({
+  warmUps: Object.entries({ update: 3, page: 1, insert: 1 })
+    .map(([work, seconds]) => ({ work, callers: 16, seconds: isQuick ? seconds / 10 : seconds })),
+  stages: Object.keys(works).flatMap((work) =>
+    (work === "mix" ? [16] : [16, 256]).map((callers) => ({ work, callers }))
+  ),
+  bursts: 1,
+  length: isQuick ? 200 : 1000,
+  isTimedUntilIdle: true,
   figures: (totals) =>
     totals.flatMap(({ callers, cpuTime, perSecond, work }) => {
-      const what = `${Reflect.get(works, work)}, ${Bursts.counted(callers, "caller")}`
+      const what = `${dataSet}, ${Reflect.get(works, work)}, ${Bursts.counted(callers, "caller")}`
       return [{ what, unit: "calls/s", value: perSecond }, { what, unit: "CPU µs", value: cpuTime }]
     })
 })
@@ -70,10 +81,10 @@ const enter = (launcher: Launcher): Bursts.Enter => (options, body) =>
     const request = async (line: string, work: string) => {
       const output = await subject.request(line, work)
       if (work === "insert") rows += JSON.parse(output).all
-      // Followers, snapshots and garbage collection would otherwise slow down the next subject.
-      await CpuTime.untilIdle(subject.processes, Bursts.timeout)
       return output
     }
+    // The followers may still be filling their tables.
+    await CpuTime.untilIdle(CpuTime.intervals(subject.processes), Bursts.timeout)
     const result = await body({ ...subject, request })
     checkRows(await subject.request("count rows", "count"), rows)
     return result
@@ -83,10 +94,13 @@ export const table: Table = {
   name: "table",
   title: "An indexed table",
   conditions: (options) =>
-    `Three processes start with ${describeRows(options)}. The callers run in the leader's process. An update moves `
-    + `both rows in one index. A page is a linearizable read of a random range of an index, with no `
-    + `concurrent writes. Work that followers finish after a burst counts as CPU time, but does not lower the `
-    + `rate. ${Bursts.describe(plan(options))}`,
+    `Three processes start with ${describeRows(options)}. Structs have two indexed times as integers. Classes are `
+    + "`Schema.Class` rows that have them as `DateTime.Utc`, for which Go uses `time.Time`. Each kind of row has its "
+    + "own cluster, which serves all rounds. The callers run in the leader's process. An update moves both rows in "
+    + "one index. A page is a linearizable read of a random range of an index. In pages during writes, every tenth "
+    + "call is an update. Snapshots are too rare on either side to affect a "
+    + `median. ${Bursts.describe(plan(options))}`,
+  dataSets: ["structs", "classes"],
   rounds: { full: 3, quick: 1 },
   flags: { rows: "100000" },
   plan,

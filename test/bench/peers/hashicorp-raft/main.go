@@ -1,7 +1,7 @@
 // One node of hashicorp/raft with its own TCP transport and raft-boltdb, and in-process clients.
 //
 //	program <id> <directory> <port,port,port> <command bytes>
-//	program <id> <directory> <port,port,port> table <rows>
+//	program <id> <directory> <port,port,port> table <rows> <structs|classes>
 //
 // Each client has one command in flight. The leader signals readiness, and
 // then serves burst requests: see Bursts.ts.
@@ -173,8 +173,10 @@ func main() {
 		size, node := must(strconv.Atoi(os.Args[4])), lead(&counter{})
 		write := func() { check(node.Apply(make([]byte, size), 10*time.Second).Error()) }
 		serve(map[string]func(){"write": write}, nil)
-	case len(os.Args) == 6 && os.Args[4] == "table":
-		serveTable(must(strconv.Atoi(os.Args[5])))
+	case len(os.Args) == 7 && os.Args[4] == "table" && os.Args[6] == "structs":
+		serveTable(must(strconv.Atoi(os.Args[5])), integers)
+	case len(os.Args) == 7 && os.Args[4] == "table" && os.Args[6] == "classes":
+		serveTable(must(strconv.Atoi(os.Args[5])), dates)
 	default:
 		os.Exit(2)
 	}
