@@ -8,7 +8,7 @@ const perCopy = {
     ambiguousUnions.validators commandChecks.capitals declaredData.parsers DerivedCache.derived knownFields.recursive
     lazyLoad.loaded messageFormats.encodedMemberships plainData.plainClasses polledStreams.encoded
     repeatedStrings.recent stackSafe.copies stackSafe.isSupported transitions.parsed valueCodec.spare
-    workingCopy.codecs workMetrics.cache`,
+    resultCopy.assignable workingCopy.codecs workMetrics.cache indexView.flattened`,
   "another copy only repeats an idempotent command or a warning": `
     featureGate.logged Turns.enabledClients Turns.probingClients`,
   "it is never changed": "clientServer.noParts Sizes.none",

@@ -12,15 +12,18 @@ class TreeBuilder<K, V> {
   private readonly full: Array<Node<K, V>> = []
   private readonly keys: Array<K> = []
   private readonly values: Array<V> = []
+  private readonly checksums: Array<number> = []
 
-  add(key: K, value: V): void {
+  add(key: K, value: V, checksum?: number): void {
     if (this.keys.length === maxWidth) this.full.push(this.takeLeaf())
     this.keys.push(key)
     this.values.push(value)
+    if (checksum !== undefined) this.checksums.push(checksum)
   }
 
   private takeLeaf(): Leaf<K, V> {
-    return new Leaf(this.keys.splice(0), this.values.splice(0))
+    const [keys, checksums] = [this.keys.splice(0), this.checksums.splice(0)]
+    return new Leaf(keys, this.values.splice(0), checksums.length === keys.length ? checksums : undefined)
   }
 
   end(): Node<K, V> {
@@ -62,44 +65,34 @@ export function* load<K extends Key, V>(entries: ReadonlyArray<Entry<K, V>>): St
   return builder.end()
 }
 
-/** Builds a tree from distinct keys in any order. */
-export function* loadDistinct<K extends Key, V>(keys: ReadonlyArray<K>, values: ReadonlyArray<V>): Steps<Node<K, V>> {
-  const builder = new TreeBuilder<K, V>()
-  let count = 0
-  for (const at of yield* orderOf(keys)) {
-    // The casts are safe, because the index is within the bounds of both arrays.
-    builder.add(keys[at] as K, values[at] as V)
-    if (++count % stepSize === 0) yield "pause"
-  }
-  return builder.end()
-}
+/** Builds a tree with other values, which shares the arrays of keys. */
+export const withValues = <K, V>(node: Node<K, unknown>, valueOf: (key: K) => V): Node<K, V> =>
+  isBranch(node)
+    ? new Branch(node.keys, node.children.map((child) => withValues(child, valueOf)), node.size)
+    : new Leaf(node.keys, node.keys.map(valueOf))
 
-/** Builds a tree with other values, which shares the arrays of keys. `first` is the rank of the node's first key. */
-export function* withValues<K, V>(
-  node: Node<K, unknown>,
-  valueOf: (key: K, rank: number) => V,
-  first = 0
-): Steps<Node<K, V>> {
+/** Gives each entry the checksum at its rank. `first` is the rank of the node's first key. */
+export function* withChecksums<K, V>(node: Node<K, V>, checksums: Int32Array, first = 0): Steps<Node<K, V>> {
   if (!isBranch(node)) {
     if (first % stepSize + node.size >= stepSize) yield "pause"
-    return new Leaf(node.keys, node.keys.map((key, at) => valueOf(key, first + at)))
+    return Leaf.withChecksums(node, node.keys.map((_, at) => checksums[first + at] ?? 0))
   }
   const children: Array<Node<K, V>> = []
   let rank = first
   for (const child of node.children) {
-    children.push(yield* withValues(child, valueOf, rank))
+    children.push(yield* withChecksums(child, checksums, rank))
     rank += child.size
   }
-  return new Branch(node.keys, children, node.size)
+  return node.children.every((child, at) => child === children[at]) ? node : new Branch(node.keys, children, node.size)
 }
 
 /** Keeps the entries that pass a test, in one scan of the tree. */
-export const filter = <K extends Key, V>(root: Node<K, V>, isKept: (key: K, value: V) => boolean): Node<K, V> => {
+export const filter = <K extends Key, V>(root: Node<K, V>, isKept: (key: K) => boolean): Node<K, V> => {
   const builder = new TreeBuilder<K, V>()
-  for (const { keys, values } of leaves(root, undefined, false)) {
+  for (const { checksums, keys, values } of leaves(root, undefined, false)) {
     values.forEach((value, at) => {
       const key = keys[at]
-      if (key !== undefined && isKept(key, value)) builder.add(key, value)
+      if (key !== undefined && isKept(key)) builder.add(key, value, checksums?.[at])
     })
   }
   return builder.end()

@@ -2,32 +2,33 @@
  * The indexes of one version of a table, and a record of where each row was indexed.
  *
  * A row that was mutated no longer yields the positions at which the indexes hold it. A checksum of those positions
- * reveals that. From its first mutated row on, a table records the positions themselves, so that only one repair needs
- * a scan. Both kinds of record give the same results, because a restore returns a single member to checksums.
+ * reveals that. It lies beside the row, in the leaf that a write copies anyway. From its first mutated row on, a table
+ * records the positions themselves, so that only one repair needs a scan. Both kinds of record give the same results,
+ * because a restore returns a single member to checksums.
  */
 import * as PackageCopies from "../../shared/PackageCopies.ts"
-import { withoutPauses } from "../primitives/withoutPauses.ts"
 import * as Btree from "./btree.ts"
 import * as BulkLoad from "./bulkLoad.ts"
 import { addPositions } from "./indexChecksum.ts"
-import { compare, isSame, type Key, textOf } from "./keyOrder.ts"
+import * as IndexTree from "./indexTree.ts"
+import { IndexWalk } from "./indexWalk.ts"
+import { endOf, isSame, type Key, textOf } from "./keyOrder.ts"
 import type { SortedMap } from "./sortedMap.ts"
 import * as TableIndex from "./tableIndex.ts"
-import { Walk } from "./walk.ts"
 
 /** The positions of a row in each index. */
 export type Placement = ReadonlyArray<ReadonlyArray<TableIndex.Position>>
 
-export type Trees<K> = ReadonlyArray<{ readonly index: TableIndex.Index; readonly tree: TableIndex.Tree<K> }>
+export type Trees<T = TableIndex.Tree> = ReadonlyArray<{ readonly index: TableIndex.Index; readonly tree: T }>
 
-export interface IndexSet<K> {
-  readonly trees: Trees<K>
-  /** The placement of each row, or its checksum. */
-  readonly records: Btree.Node<K, Placement | number>
-  /** The row that was moved last. Normalization replaces it with a copy next, which then needs no search. */
-  readonly last?: { readonly key: K; readonly placement: Placement | undefined }
+export interface IndexSet<K, V> {
+  readonly trees: Trees
+  /** The rows with their checksums. It is the table's own tree, unless that has the checksums of other indexes. */
+  readonly rows: Btree.Node<K, V>
+  /** The placement of each row, from the first repair on. It overrides the checksum. */
+  readonly placements: Btree.Node<K, Placement> | undefined
   /** Shared by the versions that derive from one build or repair, because they also share their rows. */
-  readonly lineage: { readonly recordsPlacements: boolean; isStale: boolean }
+  readonly lineage: { isStale: boolean }
 }
 
 /** A handler calls the table itself, so no result can report a mutation to the node. */
@@ -36,15 +37,12 @@ const mutations = PackageCopies.stateOf(globalThis, "mutatedRows", () => ({ coun
 /** The number of mutated rows that the tables of this process have detected. */
 export const mutationCount = (): number => mutations.count
 
-const everything = { from: undefined, to: undefined, isBackwards: false }
+const checksumOf = (placement: Placement): number => placement.reduce(addPositions, 0)
 
-const checksumOf = (record: Placement | number): number =>
-  typeof record === "number" ? record : record.reduce(addPositions, 0)
-
-export function* build<K extends Key>(
+export function* build<K extends Key, V>(
   indexes: ReadonlyArray<TableIndex.Index>,
-  rows: SortedMap<K, unknown>
-): BulkLoad.Steps<IndexSet<K>> {
+  rows: SortedMap<K, V>
+): BulkLoad.Steps<IndexSet<K, V>> {
   const sums = new Int32Array(rows.size)
   const trees = []
   for (const index of indexes) {
@@ -53,87 +51,97 @@ export function* build<K extends Key>(
     })
     trees.push({ index, tree })
   }
-  const records = yield* BulkLoad.withValues(rows.root, (_, rank) => sums[rank] ?? 0)
-  return { trees, records, lineage: { recordsPlacements: false, isStale: false } }
+  const checked = yield* BulkLoad.withChecksums(rows.root, sums)
+  return { trees, rows: checked, placements: undefined, lineage: { isStale: false } }
 }
 
+/** Replaces the rows with others that have the same placements and checksums. */
+export const withRows = <K, V>(
+  { lineage, placements, trees }: IndexSet<K, V>,
+  rows: Btree.Node<K, V>
+): IndexSet<K, V> => ({ trees, rows, placements, lineage })
+
 /** Moves a row in every index. `from` is undefined for a new row, and `to` for a removed row. */
-export const move = <K extends Key>(
-  set: IndexSet<K>,
+const move = <K extends Key, V>(
+  { lineage, placements, trees }: IndexSet<K, V>,
+  rows: Btree.Node<K, V>,
   key: K,
   from: Placement | undefined,
   to: Placement | undefined
-): IndexSet<K> => {
-  if (isSame(from, to)) return set
-  const { lineage, records, trees } = set
-  return {
-    trees: trees.map(({ index, tree }, at) => ({
-      index,
-      tree: TableIndex.move(index, tree, key, from?.[at] ?? [], to?.[at] ?? [])
-    })),
-    records: to === undefined
-      ? Btree.remove(records, key)
-      : Btree.set(records, key, lineage.recordsPlacements ? to : checksumOf(to)),
-    last: { key, placement: to },
-    lineage
-  }
-}
+): IndexSet<K, V> => ({
+  trees: trees.map(({ index, tree }, at) => ({
+    index,
+    tree: TableIndex.move(index, tree, from?.[at] ?? [], to?.[at] ?? [])
+  })),
+  rows,
+  placements: placements && (to === undefined ? Btree.remove(placements, key) : Btree.set(placements, key, to)),
+  lineage
+})
 
-/**
- * Removes the rows with these distinct keys, in one scan. `isRemoved` tests for one of those keys, and `rest` has the
- * remaining rows.
- */
-export const withoutAll = <K extends Key>(
-  { lineage, records, trees }: IndexSet<K>,
+/** Stores a row, which moves as in `move`. `checksum` is that of the row that it replaces. */
+export const withRow = <K extends Key, V>(
+  set: IndexSet<K, V>,
+  { checksum, key, value }: Btree.Stored<K, V>,
+  from: Placement | undefined,
+  to: Placement
+): IndexSet<K, V> =>
+  isSame(from, to)
+    ? withRows(set, Btree.set(set.rows, key, value, checksum))
+    : move(set, Btree.set(set.rows, key, value, checksumOf(to)), key, from, to)
+
+export const withoutRow = <K extends Key, V>(set: IndexSet<K, V>, key: K, from: Placement): IndexSet<K, V> =>
+  move(set, Btree.remove(set.rows, key), key, from, undefined)
+
+/** Removes the rows with these distinct keys, in one scan. `isKept` tests for any other key. */
+export const withoutAll = <K extends Key, V>(
+  { lineage, placements, rows, trees }: IndexSet<K, V>,
   keys: ReadonlyArray<K>,
-  isRemoved: (key: K) => boolean,
-  rest: Btree.Node<K, unknown>
-): IndexSet<K> => {
+  isKept: (key: Key) => boolean
+): IndexSet<K, V> => {
   // The lookups take most of the time. The index that has supplied the keys starts with them, and needs none.
-  const restOf = ({ isMultiKey }: TableIndex.Index, tree: TableIndex.Tree<K>) => {
-    if (isMultiKey) return BulkLoad.filter(tree, (_, key) => !isRemoved(key))
+  const restOf = ({ isMultiKey }: TableIndex.Index, tree: TableIndex.Tree) => {
+    if (isMultiKey) return IndexTree.filter(tree, isKept)
     let removed = 0
-    return BulkLoad.filter(tree, (_, key) => {
-      const isKept = removed === keys.length || (key !== keys[removed] && !isRemoved(key))
-      if (!isKept) removed++
-      return isKept
+    return IndexTree.filter(tree, (key) => {
+      const stays = removed === keys.length || (key !== keys[removed] && isKept(key))
+      if (!stays) removed++
+      return stays
     })
   }
-  const kept = new Walk(rest, everything)
-  let hasNext = kept.advance()
   return {
     trees: trees.map(({ index, tree }) => ({ index, tree: restOf(index, tree) })),
-    records: BulkLoad.filter(records, (key) => {
-      const isKept = hasNext && compare(key, kept.key) === 0
-      if (isKept) hasNext = kept.advance()
-      return isKept
-    }),
+    rows: BulkLoad.filter(rows, isKept),
+    placements: placements && BulkLoad.filter(placements, isKept),
     lineage
   }
 }
 
 /** Reads the placements from the indexes, because further rows may have been mutated. */
-const placementsIn = <K extends Key>({ records, trees }: IndexSet<K>): Btree.Node<K, Placement> => {
+const placementsIn = <K extends Key, V>({ rows, trees }: IndexSet<K, V>): Btree.Node<K, Placement> => {
   const byIndex = trees.map(({ tree }) => {
     const byRow = new Map<string, Array<TableIndex.Position>>()
-    for (const walk = new Walk(tree, everything); walk.advance();) {
-      const id = textOf(walk.value)
+    for (const walk = new IndexWalk(tree, { from: [], to: endOf([]), isBackwards: false }); walk.advance();) {
+      const id = textOf(walk.primaryKey)
       const positions = byRow.get(id)
-      if (positions === undefined) byRow.set(id, [walk.key])
-      else positions.push(walk.key)
+      if (positions === undefined) byRow.set(id, [walk.position])
+      else positions.push(walk.position)
     }
     return byRow
   })
-  return withoutPauses(BulkLoad.withValues(records, (key) => {
+  return BulkLoad.withValues(rows, (key) => {
     const id = textOf(key)
     return byIndex.map((byRow) => byRow.get(id) ?? [])
-  }))
+  })
 }
 
 /** Checks whether a stored row yields another placement than when it was indexed, and counts it if so. */
-export const detectMutation = <K extends Key>({ last, records }: IndexSet<K>, key: K, actual: Placement): boolean => {
-  if (last?.key === key && isSame(last.placement, actual)) return false
-  const isMutated = checksumOf(Btree.find(records, key)?.[1] ?? actual) !== checksumOf(actual)
+export const detectMutation = <K extends Key, V>(
+  { placements }: IndexSet<K, V>,
+  { checksum, key }: Btree.Stored<K, V>,
+  actual: Placement
+): boolean => {
+  const recorded = placements && Btree.find(placements, key)?.[1]
+  const isMutated = (recorded === undefined ? checksum : checksumOf(recorded)) !== checksumOf(actual)
   if (isMutated) mutations.count++
   return isMutated
 }
@@ -142,9 +150,9 @@ export const detectMutation = <K extends Key>({ last, records }: IndexSet<K>, ke
  * Moves a mutated row to the placement that it yields now. The table's other versions become stale, and rebuild their
  * indexes if they are read again, as the previous state is after a failed command.
  */
-export const repair = <K extends Key>(set: IndexSet<K>, key: K, actual: Placement): IndexSet<K> => {
-  const record = Btree.find(set.records, key)?.[1]
-  if (typeof record === "number") return repair({ ...set, records: placementsIn(set) }, key, actual)
+export const repair = <K extends Key, V>(set: IndexSet<K, V>, key: K, actual: Placement): IndexSet<K, V> => {
+  const placements = set.placements ?? placementsIn(set)
   set.lineage.isStale = true
-  return move({ ...set, lineage: { recordsPlacements: true, isStale: false } }, key, record, actual)
+  const from = Btree.find(placements, key)?.[1]
+  return move({ ...set, placements, lineage: { isStale: false } }, set.rows, key, from, actual)
 }

@@ -3,9 +3,10 @@
  * path to its row. The path is only a guess, and counts if it ends at the right key. Writes therefore need not maintain
  * it, all versions of a table can share it, and it keeps no row alive.
  */
-import { childFor, countBefore, isAt, isBranch, Leaf, maxWidth, type Node } from "./btree.ts"
+import { type Branch, childFor, countBefore, isAt, isBranch, type Leaf, maxWidth, type Node } from "./btree.ts"
+import { pathAt, setPath } from "./indexNode.ts"
+import type { IndexWalk } from "./indexWalk.ts"
 import { isSame, type Key } from "./keyOrder.ts"
-import type { Walk } from "./walk.ts"
 
 /** A path has one index for each level, with that of the root in its lowest bits. */
 const bits = Math.log2(maxWidth)
@@ -21,12 +22,9 @@ const follow = <K extends Key, V>(root: Node<K, V>, path: number, key: Key): [K,
     : undefined
 }
 
-/** Returns what `Btree.find` returns for the primary key at which a walk of an index stands. */
-export const findRow = <K extends Key, V>(root: Node<K, V>, walk: Walk<Key, Key>): [K, V] | undefined => {
-  const { at, leaf, value: key } = walk
-  const paths = Leaf.pathsOf(leaf)
-  const guessed = follow(root, paths[at] ?? 0, key)
-  if (guessed !== undefined) return guessed
+export type IndexEntry = Pick<IndexWalk, "at" | "leaf" | "primaryKey">
+
+const search = <K extends Key, V>(root: Node<K, V>, { at, leaf, primaryKey: key }: IndexEntry): [K, V] | undefined => {
   let node = root
   let path = 0
   let shift = 0
@@ -36,6 +34,41 @@ export const findRow = <K extends Key, V>(root: Node<K, V>, walk: Walk<Key, Key>
     node = node.children[index] as Node<K, V>
   }
   const index = countBefore(node.keys, key)
-  paths[at] = path | index << shift
+  setPath(leaf, at, path | index << shift)
   return isAt(node.keys, index, key) ? [node.keys[index] as K, node.values[index] as V] : undefined
+}
+
+/** Returns what `Btree.find` returns for the primary key of an index entry. */
+export const findRow = <K extends Key, V>(root: Node<K, V>, entry: IndexEntry): [K, V] | undefined =>
+  follow(root, pathAt(entry.leaf, entry.at), entry.primaryKey) ?? search(root, entry)
+
+/** Nothing reads this count. It keeps the compiler from dropping the loop that loads rows into the CPU's cache. */
+const prefetched = { objects: 0 }
+
+/**
+ * Like `findRow` for many entries. The rows are scattered over the heap, so each step waits for memory. In a short loop
+ * that takes one step for all entries, the CPU overlaps those waits.
+ */
+export const findRows = <K extends Key, V>(root: Node<K, V>, entries: ReadonlyArray<IndexEntry>) => {
+  const paths = entries.map(({ at, leaf }) => pathAt(leaf, at))
+  const nodes = entries.map(() => root)
+  let shift = 0
+  // All leaves have the same depth, so the nodes are all branches, and then all leaves.
+  for (; isBranch(nodes[0]); shift += bits) {
+    for (let at = 0; at < nodes.length; at++) {
+      const { children } = nodes[at] as Branch<K, V>
+      nodes[at] = children[Math.min(children.length - 1, (paths[at] ?? 0) >>> shift & mask)] as Node<K, V>
+    }
+  }
+  const select = <A>(all: ReadonlyArray<A>, at: number) => all[(paths[at] ?? 0) >>> shift & mask]
+  const keys = nodes.map((leaf) => leaf.keys).map(select)
+  const rows = nodes.map((leaf) => (leaf as Leaf<K, V>).values).map(select)
+  let objects = 0
+  for (let at = 0; at < rows.length; at++) {
+    objects += Number(typeof rows[at] === "object") + Number(typeof keys[at] === "object")
+  }
+  prefetched.objects = objects
+  return entries.map((entry, at): [K, V] | undefined =>
+    isSame(keys[at], entry.primaryKey) ? [keys[at] as K, rows[at] as V] : search(root, entry)
+  )
 }

@@ -104,9 +104,7 @@ export const withCopies = <K extends Key, V>(map: SortedMap<K, V>, entries: Read
   let { root } = map
   for (const [key, value] of entries) {
     const updated = Btree.set(root, key, value)
-    // With the same value, `set` keeps the old key, which may be the handler's own array or -0.
-    const hasOldKey = updated === root && (typeof key === "object" || key === 0)
-    root = hasOldKey ? Btree.set(Btree.remove(root, key), key, value) : updated
+    root = updated === root ? Btree.withKey(root, key) : updated
   }
   return new SortedMap(root, map)
 }

@@ -10,15 +10,16 @@ import { withoutPauses } from "../primitives/withoutPauses.ts"
 import * as Btree from "./btree.ts"
 import * as BulkLoad from "./bulkLoad.ts"
 import * as IndexSet from "./indexSet.ts"
+import { flatten, type View, viewOf } from "./indexView.ts"
 import { isSame, type Key, membershipOf } from "./keyOrder.ts"
 import { type Constraint, type KeySchema, schemaOf, SortedMap, withCopies } from "./sortedMap.ts"
-import { build, type Index, positionsOf, type Tree } from "./tableIndex.ts"
+import { build, type Index, positionsOf } from "./tableIndex.ts"
 import { sharesRows } from "./validation.ts"
 
 /** Removing one row costs about as much as copying this many. */
 const removalCost = 24
 
-type Indexed<K> = IndexSet.IndexSet<K>
+type Indexed<K, V> = IndexSet.IndexSet<K, V>
 
 /** An immutable `SortedMap` with indexes. `I` has the key type of each index, and `U` names the unique ones. */
 export class Table<K extends Key, out V, out I, out U = never> extends SortedMap<K, V> {
@@ -30,10 +31,10 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   /** @internal */
   readonly indexes: ReadonlyArray<Index>
   /** Built on first use, because a schema also creates tables of encoded rows. */
-  #indexed: Indexed<K> | undefined
+  #indexed: Indexed<K, V> | undefined
 
   /** @internal */
-  constructor(root: Btree.Node<K, V>, indexes: ReadonlyArray<Index>, indexed?: Indexed<K>, source?: object) {
+  constructor(root: Btree.Node<K, V>, indexes: ReadonlyArray<Index>, indexed?: Indexed<K, V>, source?: object) {
     super(root, source)
     this.indexes = indexes
     this.#indexed = indexed
@@ -51,19 +52,29 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   ): Table<K, V, I, U> {
     // The private field of a table from another copy of this package is inaccessible.
     const isReusable = map instanceof Table && #indexed in map && map.indexes === indexes
-    const { root } = copies.length === 0 ? map : withCopies(map, copies)
-    return new Table(root, indexes, isReusable ? map.#indexed && map.#indexedWith(copies) : undefined, map)
+    const indexed: Indexed<K, V> | undefined = isReusable ? map.#indexedWith(copies) : undefined
+    const root = copies.length === 0 ? map.root : indexed?.rows ?? withCopies(map, copies).root
+    return new Table(root, indexes, indexed, map)
   }
 
   /** @internal */
-  *buildIndexes(): BulkLoad.Steps<IndexSet.Trees<K>> {
+  *buildIndexes(): BulkLoad.Steps<IndexSet.Trees> {
     this.#indexed = yield* IndexSet.build(this.indexes, this)
     return this.#indexed.trees
   }
 
   /** @internal */
-  indexed(): IndexSet.Trees<K> {
+  flatIndexes(): IndexSet.Trees {
     return this.#usable()?.trees ?? withoutPauses(this.buildIndexes())
+  }
+
+  /**
+   * Copies of 0.8.0 and 0.9.0 call this method to read the indexes.
+   *
+   * @internal
+   */
+  indexed(): IndexSet.Trees<View> {
+    return this.flatIndexes().map(({ index, tree }) => ({ index, tree: viewOf(tree) }))
   }
 
   /**
@@ -71,11 +82,11 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
    *
    * @internal
    */
-  static lastIndexed<K extends Key, V, I, U>(table: Table<K, V, I, U>): IndexSet.Trees<K> {
-    return (#indexed in table ? table.#indexed?.trees : undefined) ?? table.indexed()
+  static lastIndexed<K extends Key, V, I, U>(table: Table<K, V, I, U>): IndexSet.Trees {
+    return (#indexed in table ? table.#indexed?.trees : undefined) ?? treesOf(table)
   }
 
-  #usable(): Indexed<K> | undefined {
+  #usable(): Indexed<K, V> | undefined {
     return this.#indexed?.lineage.isStale === false ? this.#indexed : undefined
   }
 
@@ -88,44 +99,66 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
    *
    * @internal
    */
-  static *treeOf<K extends Key, V, I, U>(table: Table<K, V, I, U>, index: Index): BulkLoad.Steps<Tree<K>> {
+  static *treeOf<K extends Key, V, I, U>(table: Table<K, V, I, U>, index: Index): BulkLoad.Steps<View> {
     const indexed = #indexed in table ? table.#usable()?.trees : undefined
-    return indexed?.find((each) => each.index === index)?.tree ?? (yield* build(index, table))
+    return viewOf(indexed?.find((each) => each.index === index)?.tree ?? (yield* build(index, table)))
   }
 
   /** @internal */
   with(key: K, row: V): Table<K, V, I, U> {
     // The index functions run even before the first use, so that they throw at the same call on every member.
-    return this.#update(Btree.set(this.root, key, row), key, this.#placementOf(key, row))
+    const to = this.#placementOf(key, row)
+    const [previous, usable] = [this.#indexed, this.#usable()]
+    if (usable === undefined) {
+      const root = Btree.set(this.root, key, row)
+      return root === this.root && previous === undefined ? this : new Table(root, this.indexes, undefined, this)
+    }
+    const old = Btree.findStored(usable.rows, key)
+    const from = old && this.#placementOf(old.key, old.value)
+    const indexed = old && from ? this.#repaired(usable, old, from) : usable
+    // Watches and `due` notice a mutated row only in a new table.
+    if (old && Object.is(old.value, row)) return indexed === previous ? this : this.#next(indexed)
+    return this.#next(IndexSet.withRow(indexed, { key, value: row, checksum: old?.checksum }, from, to))
   }
 
   /** A schema never fails because of an index function. If one throws, it throws again on the table's next use. */
-  #indexedWith(entries: ReadonlyArray<readonly [K, V]>): Indexed<K> | undefined {
+  #indexedWith(entries: ReadonlyArray<readonly [K, V]>): Indexed<K, V> | undefined {
     try {
-      return entries.reduce<Table<K, V, I, U>>((table, [key, row]) => table.with(key, row), this).#indexed
+      return this.#indexed &&
+        entries.reduce<Table<K, V, I, U>>((table, [key, row]) => table.#withCopy(key, row), this).#indexed
     } catch {
       return undefined
     }
   }
 
-  /** @internal */
-  without(key: K): Table<K, V, I, U> {
-    return this.#update(Btree.remove(this.root, key), key, undefined)
+  #withCopy(key: K, row: V): Table<K, V, I, U> {
+    const table = this.with(key, row)
+    const indexed = table.#indexed
+    if (indexed === undefined || indexed.rows !== this.#indexed?.rows) return table
+    return this.#next(IndexSet.withRows(indexed, Btree.withKey(indexed.rows, key)))
   }
 
-  #update(root: Btree.Node<K, V>, key: K, to: IndexSet.Placement | undefined): Table<K, V, I, U> {
-    let indexed = this.#usable()
-    const old = root.size > this.size || indexed === undefined ? undefined : Btree.find(this.root, key)
-    const from = old && this.#placementOf(old[0], old[1])
-    const previous = this.#indexed
-    if (indexed && old && from && IndexSet.detectMutation(indexed, key, from)) {
-      const isPure = isSame(from, this.#placementOf(old[0], old[1]))
-      // Log entries from before rows were shared must replay as they ran.
-      if (isPure && sharesRows()) indexed = this.#indexed = IndexSet.repair(indexed, old[0], from)
-    }
-    if (root !== this.root) return new Table(root, this.indexes, indexed && IndexSet.move(indexed, key, from, to), this)
-    // Watches and `due` notice a mutated row only in a new table.
-    return indexed === previous || to === undefined ? this : new Table(root, this.indexes, indexed, this)
+  /** @internal */
+  without(key: K): Table<K, V, I, U> {
+    const usable = this.#usable()
+    const old = Btree.findStored(usable?.rows ?? this.root, key)
+    if (old === undefined) return this
+    if (usable === undefined) return new Table(Btree.remove(this.root, key), this.indexes, undefined, this)
+    const from = this.#placementOf(old.key, old.value)
+    return this.#next(IndexSet.withoutRow(this.#repaired(usable, old, from), key, from))
+  }
+
+  /** Returns the indexes, after repairing them if this stored row was mutated. */
+  #repaired(indexed: Indexed<K, V>, stored: Btree.Stored<K, V>, actual: IndexSet.Placement): Indexed<K, V> {
+    if (!IndexSet.detectMutation(indexed, stored, actual)) return indexed
+    const isPure = isSame(actual, this.#placementOf(stored.key, stored.value))
+    // Log entries from before rows were shared must replay as they ran.
+    if (!isPure || !sharesRows()) return indexed
+    return this.#indexed = IndexSet.repair(indexed, stored.key, actual)
+  }
+
+  #next(indexed: Indexed<K, V>): Table<K, V, I, U> {
+    return new Table(indexed.rows, this.indexes, indexed, this)
   }
 
   /**
@@ -139,11 +172,22 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
     }
     if (keys.length === this.size) return new Table(new Btree.Leaf<K, V>([], []), this.indexes)
     const isRemoved = membershipOf(keys)
-    const root = BulkLoad.filter(this.root, (key) => !isRemoved(key))
+    const isKept = (key: Key) => !isRemoved(key)
     const indexed = this.#usable()
-    return new Table(root, this.indexes, indexed && IndexSet.withoutAll(indexed, keys, isRemoved, root), this)
+    return indexed === undefined
+      ? new Table(BulkLoad.filter(this.root, isKept), this.indexes, undefined, this)
+      : this.#next(IndexSet.withoutAll(indexed, keys, isKept))
   }
 }
+
+/** A table from any copy of this package. Those of 0.8.0 and 0.9.0 have no flat indexes. */
+interface SharedTable {
+  readonly flatIndexes?: () => IndexSet.Trees
+  readonly indexed: () => IndexSet.Trees<View>
+}
+
+export const treesOf = (table: SharedTable): IndexSet.Trees =>
+  table.flatIndexes?.() ?? table.indexed().map(({ index, tree }) => ({ index, tree: flatten(tree) }))
 
 const annotation = "effect-raft/indexes"
 

@@ -26,7 +26,9 @@ it.each<(id: number) => Key>([Number, String, (id) => [id % 3, id]])(
       versions.push(changed)
       for (const table of [changed, anyVersion()]) {
         const expected = [...table].filter(([, { group }]) => group === version % 7)
-        const found = [...Table.range(table, "byGroup", { prefix: [version % 7] })]
+        const found = version % 2 === 0
+          ? [...Table.range(table, "byGroup", { prefix: [version % 7] })]
+          : Table.page(table, "byGroup", { prefix: [version % 7], limit: 2000 }).entries
         assert.strictEqual(found.length, expected.length)
         assert.isTrue(found.every(([key, row], at) => compare(key, expected[at]![0]) === 0 && row === expected[at]![1]))
       }

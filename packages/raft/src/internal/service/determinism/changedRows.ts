@@ -92,7 +92,7 @@ const ofSortedMap = ({ indexes, key: keySchema }: Of<"Collection">, row: SchemaA
       complete: (restored, isValid) => {
         const kept = of(after, restored instanceof SortedMap ? [...restored] : [])
         // Otherwise a follower would index all rows in one step, for its first read as the leader.
-        if (kept instanceof Table) kept.indexed()
+        if (kept instanceof Table) kept.flatIndexes()
         if (isValid) validMaps.advance(before, kept)
         return kept
       }
