@@ -23,11 +23,16 @@ const isPlainClass = (type: unknown): boolean => {
   return isPlain
 }
 
-/** Whether an object is an instance of a `Schema.Class`, and has nothing but declared fields. */
-const hasOnlyDeclaredFields = (value: object): boolean => {
+/** Returns the declared fields of an instance of a plain `Schema.Class`; undefined for any other object. */
+export const declaredFieldsOf = (value: object): object | undefined => {
   const type: unknown = Reflect.getPrototypeOf(value)?.constructor
-  if (value instanceof Error || !Schema.isSchema(type) || !("fields" in type)) return false
-  return isPlainClass(type) && Reflect.ownKeys(value).every((name) => Object.hasOwn(Object(type.fields), name))
+  if (value instanceof Error || !Schema.isSchema(type) || !("fields" in type)) return undefined
+  return isPlainClass(type) ? Object(type.fields) : undefined
+}
+
+const hasOnlyDeclaredFields = (value: object): boolean => {
+  const fields = declaredFieldsOf(value)
+  return fields !== undefined && Reflect.ownKeys(value).every((name) => Object.hasOwn(fields, name))
 }
 
 export const isUrl = (value: object): boolean =>

@@ -5,10 +5,11 @@
  * object is shared, because a copy could behave differently. `HashMap`, `HashSet` and `SortedMap` are shared too,
  * because copying them would make a query take time linear in their size.
  */
+import * as DateTime from "effect/DateTime"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
-import { isPlainValue, isUrl } from "../codec/plainData.ts"
+import { declaredFieldsOf, isPlainValue, isUrl } from "../codec/plainData.ts"
 import { isObject } from "../codec/schema/shape.ts"
 import { setField } from "../codec/strictJson.ts"
 
@@ -74,7 +75,45 @@ const copyObject = (value: object, depth: number, pass: Pass): unknown => {
   // Each entry of a page is an array, and its constructor is much cheaper to read than its prototype.
   if (Array.isArray(value) && value.constructor === Array) return copyElements(value, depth, pass)
   const prototype = Reflect.getPrototypeOf(value)
-  return prototype === Object.prototype ? copyFields(value, depth, pass) : copyInstance(value, prototype, depth, pass)
+  if (prototype === Object.prototype) return copyFields(value, depth, pass)
+  if (prototype === utcPrototype || prototype === nonePrototype) return value
+  if (prototype === somePrototype) return Option.some(copyAt(Object(value).value, depth, pass))
+  return (prototype && copyRow(value, prototype, depth, pass)) ?? copyInstance(value, prototype, depth, pass)
+}
+
+const utcPrototype = Reflect.getPrototypeOf(DateTime.makeUnsafe(0))
+const nonePrototype = Reflect.getPrototypeOf(Option.none())
+const somePrototype = Reflect.getPrototypeOf(Option.some(0))
+
+/** The result of `assignableFieldsOf` for each prototype. */
+const assignable = new WeakMap<object, ReadonlyArray<string>>()
+
+/** Returns the declared fields of a plain class, except those for which an assignment could reach a setter. */
+const assignableFieldsOf = (value: object, prototype: object): ReadonlyArray<string> => {
+  const known = assignable.get(prototype)
+  if (known !== undefined) return known
+  const names = Object.keys(declaredFieldsOf(value) ?? {}).filter((name) => !(name in prototype))
+  assignable.set(prototype, names)
+  return names
+}
+
+/** A shortcut of `copyInstance` for a plain class, which is examined only once. Returns undefined if in doubt. */
+const copyRow = (value: object, prototype: object, depth: number, pass: Pass): object | undefined => {
+  const declared = assignableFieldsOf(value, prototype)
+  if (declared.length === 0) return undefined
+  const names = Object.keys(value)
+  let next = 0
+  for (const name of declared) if (name === names[next]) next++
+  // Together, these two lists are cheaper than `Reflect.ownKeys`.
+  if (Object.getOwnPropertyNames(value).length + Object.getOwnPropertySymbols(value).length > next) return undefined
+  const copy: Record<string, unknown> = Object.assign(Object.create(prototype), value)
+  pass.copies?.set(value, copy)
+  const fields = Object.values(copy)
+  names.forEach((name, at) => {
+    const field = copyAt(fields[at], depth, pass)
+    if (field !== fields[at]) copy[name] = field
+  })
+  return copy
 }
 
 const copyInstance = (value: object, prototype: object | null, depth: number, pass: Pass): unknown => {

@@ -1,6 +1,6 @@
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Exit, Schema } from "effect"
+import { DateTime, Effect, Exit, Option, Schema } from "effect"
 import { ReplicatedRef } from "effect-raft"
 import { copyOf } from "../../../../src/internal/service/determinism/resultCopy.ts"
 
@@ -117,4 +117,39 @@ it("never runs a constructor, which could change objects of the node's state", (
     assert.strictEqual(copyOf(original), original)
     assert.strictEqual(owners.get(original.line), original)
   }
+})
+
+class Row extends Schema.Class<Row>("Row")({
+  note: Schema.optionalKey(Schema.String),
+  tags: Schema.Option(Schema.Array(Schema.String)),
+  at: Schema.DateTimeUtc
+}) {}
+
+const rowFields = { tags: Option.some(["a"]), at: DateTime.makeUnsafe(1) }
+
+it("copies the fields that a class row has, in their order", () => {
+  const noted = new Row({ note: "a", ...rowFields })
+  for (const row of [noted, new Row(rowFields), Object.assign(new Row(rowFields), { note: "last" })]) {
+    const copy = Object(copyOf(row))
+    assert.instanceOf(copyOf(row), Row)
+    assert.deepStrictEqual(Object.entries<unknown>(copy), Object.entries(row))
+    assert.notStrictEqual(copy.tags.value, Option.getOrThrow(row.tags))
+  }
+})
+
+it("shares a row with an undeclared property, although it copies other rows of that class", () => {
+  for (const name of ["cache", Symbol()]) {
+    for (const enumerable of [true, false]) {
+      const rows = [new Row(rowFields), Object.defineProperty(new Row(rowFields), name, { value: 1, enumerable })]
+      assert.deepStrictEqual(rows.map((row) => copyOf(row) === row), [false, true])
+    }
+  }
+})
+
+it("never runs a setter of a row's class", () => {
+  class Guarded extends Row {}
+  const row = new Guarded(rowFields)
+  const set = () => assert.fail("the setter has run")
+  Object.defineProperty(Guarded.prototype, "at", { set })
+  assert.strictEqual(Object(copyOf(row)).at, row.at)
 })
