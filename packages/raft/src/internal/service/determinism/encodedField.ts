@@ -5,8 +5,8 @@ import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { partsOf, some } from "../codec/schema/schemaAst.ts"
 import { isObject, kindOf } from "../codec/schema/shape.ts"
 import { mayDropParts } from "../codec/validMaps.ts"
+import * as OrdinaryCopy from "../ordinary/ordinaryCopy.ts"
 import * as ChangedRows from "./changedRows.ts"
-import * as RoundTripCheck from "./roundTripCheck.ts"
 import { encodesAbsence } from "./sharedRows.ts"
 import type { Findings } from "./stateRule.ts"
 import * as WholeCopies from "./wholeCopies.ts"
@@ -25,7 +25,7 @@ const isCollectionOfTables = (ast: SchemaAST.AST): boolean =>
 
 export const make = (signature: SchemaAST.PropertySignature): AcceptField => {
   const [name, { type }] = [String(signature.name), signature]
-  const roundTrip = RoundTripCheck.make(new SchemaAST.Objects([signature], []))
+  const roundTrip = OrdinaryCopy.make(new SchemaAST.Objects([signature], []))
   const reducible = ChangedRows.make(type)
   const reduce = reducible && !mayDropParts(type) ? reducible : undefined
   const noteEncoded = WholeCopies.ofEncoded(type, [name])

@@ -17,9 +17,10 @@ import { withoutUndeclared } from "../codec/ambiguousUnions.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isCollection } from "../codec/schema/isCollection.ts"
 import { isCacheSensitive, isPlainData, partsOf, some, someLinked } from "../codec/schema/schemaAst.ts"
-import { isHashed, type Of, shapeOf } from "../codec/schema/shape.ts"
+import { canGrow, isHashed, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { wrappedIn } from "../codec/schema/wrappedValues.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
+import * as OrdinaryJson from "../ordinary/ordinaryJson.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import { fields, inSteps, ordered, unordered, type Visit } from "./digest.ts"
 import * as LazyJson from "./lazyJson.ts"
@@ -144,12 +145,16 @@ const convertsHashed = (ast: SchemaAST.AST): boolean =>
     isHashed(input) || partsOf(input).some((part) => someLinked(part, isHashed))
   )
 
+/** The shortcut takes one step, so it suits only small values, such as dates. */
+const jsonEncoderOf = (ast: SchemaAST.AST): (value: unknown) => unknown =>
+  canGrow(ast) ? LazyJson.encoder(ast) : OrdinaryJson.encoder(ast, LazyJson.encoder(ast))
+
 /** Hashes an opaque value, such as a `Duration`, by its encoding if possible. */
 const ofOpaque = (ast: SchemaAST.AST): Visit => {
   const [input, schema] = [inputOf(ast), Schema.make<Schema.Codec<unknown, unknown>>(ast)]
   if (input === "live") return any
   const encode = input === "json"
-    ? LazyJson.encoder(ast)
+    ? jsonEncoderOf(ast)
     : UncheckedCodec.retainingKeys(schema, CompiledParsers.encoder(schema))
   const stripsCaches = isCacheSensitive(ast)
   return (value, digest) => {

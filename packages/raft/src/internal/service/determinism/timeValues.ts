@@ -25,11 +25,11 @@ const isUtc = guardOf(DateTime.makeUnsafe(0))
 const isZoned = guardOf(DateTime.makeZonedUnsafe(0, { timeZone: 0 }))
 const isDuration = guardOf(Duration.zero)
 const isDecimal = guardOf(BigDecimal.make(0n, 0))
-const isSome = guardOf(Option.some<unknown>(0))
+export const isSome = guardOf(Option.some<unknown>(0))
 const isMap = guardOf(new Map<unknown, unknown>())
 const isSet = guardOf(new Set<unknown>())
-const isArray = guardOf<Array<unknown>>([])
-const isStruct = guardOf<Record<PropertyKey, unknown>>({})
+export const isArray = guardOf<Array<unknown>>([])
+export const isStruct = guardOf<Record<PropertyKey, unknown>>({})
 
 /** What `Equal.equals` computes, without its cache. */
 const areEqual = (one: Equal.Equal, other: Equal.Equal): boolean =>
@@ -63,11 +63,23 @@ const year10000 = Date.UTC(10_000)
 
 const isOrdinary = (millis: number): boolean => Number.isInteger(millis) && millis > 0 && millis < year10000
 
-const copyDate = (value: unknown) =>
-  isDate(value) && Reflect.ownKeys(value).length === 0 && isOrdinary(value.getTime()) ? new Date(value) : undefined
+/** The time of a `Date` that certainly survives a round trip; undefined for any other value. */
+export const millisOfDate = (value: unknown): number | undefined =>
+  isDate(value) && Reflect.ownKeys(value).length === 0 && isOrdinary(value.getTime()) ? value.getTime() : undefined
 
-const copyUtc = (value: unknown) =>
-  isUtc(value) && isOrdinary(value.epochMilliseconds) ? DateTime.makeUnsafe(value.epochMilliseconds) : undefined
+/** Like `millisOfDate`, for a `DateTime.Utc`. */
+export const millisOfUtc = (value: unknown): number | undefined =>
+  isUtc(value) && isOrdinary(value.epochMilliseconds) ? value.epochMilliseconds : undefined
+
+const copyDate = (value: unknown) => {
+  const millis = millisOfDate(value)
+  return millis === undefined ? undefined : new Date(millis)
+}
+
+const copyUtc = (value: unknown) => {
+  const millis = millisOfUtc(value)
+  return millis === undefined ? undefined : DateTime.makeUnsafe(millis)
+}
 
 /** For the schema of a date, creates a function that returns what a round trip would, or undefined if in doubt. */
 export const copierOf = (ast: SchemaAST.AST): ((value: unknown) => unknown) | undefined => {

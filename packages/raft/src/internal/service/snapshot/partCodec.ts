@@ -15,6 +15,7 @@ import { isCollection } from "../codec/schema/isCollection.ts"
 import { hasField, isObject, type Of, shapeOf } from "../codec/schema/shape.ts"
 import { closestIn, type Codec, lossless } from "../codec/uncheckedCodec.ts"
 import { findDataChange, succeeds } from "../determinism/roundTripCheck.ts"
+import * as OrdinaryJson from "../ordinary/ordinaryJson.ts"
 import { collectAll } from "./collectionBuilder.ts"
 
 type AST = SchemaAST.AST
@@ -43,10 +44,10 @@ export interface FailedChecks {
   count: number
 }
 
-export const make = (ast: AST, conversion: Conversion, failed: FailedChecks = { count: 0 }): PartCodec => ({
-  ...codecOf(ast, conversion, failed),
-  ast
-})
+export const make = (ast: AST, conversion: Conversion, failed: FailedChecks = { count: 0 }): PartCodec => {
+  const { decode, encode } = codecOf(ast, conversion, failed)
+  return { ast, decode, encode: OrdinaryJson.encoder(ast, encode) }
+}
 
 /** The converters for the parts are created on first use, because most states are valid. */
 const codecOf = (ast: AST, conversion: Conversion, failed: FailedChecks): Codec => {
