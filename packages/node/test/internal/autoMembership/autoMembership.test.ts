@@ -15,7 +15,7 @@ const logOf = Effect.fnUntraced(function*(wrap: (raft: Raft.Raft["Service"]) => 
   const transport = yield* Layer.build(Layer.provide(MemoryNetwork.layerTransport, network))
   yield* Startup.layer([], {
     node: { id: "n1-0000000a", bootstrap: { members } },
-    migrate: undefined,
+    migrate: undefined as Effect.Effect<void> | undefined,
     layers: Layer.merge(MemoryStorage.layer, Layer.succeedContext(transport)),
     join: AutoMembership.start({ peers: [], cluster: undefined, electionTimeout: 500 }).pipe(
       Effect.updateService(Raft.Raft, wrap),
