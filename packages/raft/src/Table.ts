@@ -403,8 +403,10 @@ export const tryModify: {
   ): Result.Result<Table<K, V, I, U>, Conflict<K, U>>
 } = dual(
   3,
-  (self: Queries.AnyTable, key: Key, f: (row: unknown) => unknown) =>
-    Option.match(get(self, key), { onNone: () => Result.succeed(self), onSome: (row) => trySet(self, key, f(row)) })
+  (self: Queries.AnyTable, key: Key, f: (row: unknown) => unknown) => {
+    const stored = Table.findForWrite(self, key)
+    return stored === undefined ? Result.succeed(self) : trySet(self, key, f(stored.value))
+  }
 )
 
 /** The types rule a conflict out, but JavaScript has none. */

@@ -327,3 +327,13 @@ it("the functions of `SortedMap` update the indexes of a table", () => {
   assert(Schema.is(Tags)(changed))
   assert.deepStrictEqual(keysOf(Table.range(changed, "byValue")), ["d", "a", "b"])
 })
+
+it("writes to one version find their own rows, even if an array is reused as the key", () => {
+  const Lists = Table.schema(Schema.Array(Schema.Int), Schema.Int, { indexes: { at: (at) => [at] } })
+  const [lists, key] = [Table.fromIterable(Lists, [[[1], 1], [[2], 2]]), [1]]
+  assert.deepStrictEqual([Table.due(lists, "at"), Table.due(Table.remove(lists, key), "at")], [1, 2])
+  key[0] = 2
+  assert.deepStrictEqual([...Table.range(Table.modify(lists, key, (at) => -at), "at")], [[[2], -2], [[1], 1]])
+  const nested = Table.modify(tags, "a", () => Table.due(Table.set(tags, "c", 0), "byValue"))
+  assert.deepStrictEqual([...Table.range(nested, "byValue")], [["a", 0], ["c", 1], ["b", 2]])
+})

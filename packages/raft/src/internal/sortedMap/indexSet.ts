@@ -78,16 +78,18 @@ const move = <K extends Key, V>(
   lineage
 })
 
-/** Stores a row, which moves as in `move`. `checksum` is that of the row that it replaces. */
+/** Stores a row, which moves as in `move`. The place is that of its key in `set.rows`. */
 export const withRow = <K extends Key, V>(
   set: IndexSet<K, V>,
-  { checksum, key, value }: Btree.Stored<K, V>,
+  { path, stored }: Btree.Place<K, V>,
+  key: K,
+  value: V,
   from: Placement | undefined,
   to: Placement
 ): IndexSet<K, V> =>
   isSame(from, to)
-    ? withRows(set, Btree.set(set.rows, key, value, checksum))
-    : move(set, Btree.set(set.rows, key, value, checksumOf(to)), key, from, to)
+    ? withRows(set, Btree.store(set.rows, { key, value, checksum: stored?.checksum }, path))
+    : move(set, Btree.store(set.rows, { key, value, checksum: checksumOf(to) }, path), key, from, to)
 
 export const withoutRow = <K extends Key, V>(set: IndexSet<K, V>, key: K, from: Placement): IndexSet<K, V> =>
   move(set, Btree.remove(set.rows, key), key, from, undefined)

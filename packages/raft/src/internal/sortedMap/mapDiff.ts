@@ -63,7 +63,8 @@ const entriesOf = (nodes: Nodes): Entries => {
  * comparison resynchronizes at the next separator key that both branches have.
  */
 const compareChildren = (old: Children, found: Children, changes: Array<Change>): void => {
-  let [from, start] = [0, 0]
+  let from = 0
+  let start = 0
   while (start < found.children.length) {
     if (Object.is(old.children[from], found.children[start])) {
       from++
@@ -84,6 +85,7 @@ const nextCommon = (
   found: ReadonlyArray<Key>,
   start: number
 ): readonly [to: number, end: number] => {
+  if (old === found && from === start) return [from + 1, start + 1]
   for (let to = from, end = start + 1;;) {
     const [one, other] = [old[to], found[end]]
     if (one === undefined || other === undefined) return [old.length, found.length]
@@ -97,7 +99,8 @@ const nextCommon = (
 /** Compares the entries of two leaves. Skips the common prefix and suffix, which hold nearly all entries. */
 const compareEntries = (old: Entries, found: Entries, changes: Array<Change>): void => {
   const isSame = (index: number, other: number) =>
-    Object.is(old.keys[index], found.keys[other]) && Object.is(old.values[index], found.values[other])
+    ((old.keys === found.keys && index === other) || Object.is(old.keys[index], found.keys[other])) &&
+    Object.is(old.values[index], found.values[other])
   let [oldEnd, end] = [old.keys.length, found.keys.length]
   let index = 0
   while (index < oldEnd && index < end && isSame(index, index)) index++

@@ -32,6 +32,8 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   readonly indexes: ReadonlyArray<Index>
   /** Built on first use, because a schema also creates tables of encoded rows. */
   #indexed: Indexed<K, V> | undefined
+  /** A write reads its row, checks the unique indexes and stores the row, all with one search. */
+  #lastSearch: { readonly key: Key; readonly indexed: Indexed<K, V>; readonly place: Btree.Place<K, V> } | undefined
 
   /** @internal */
   constructor(root: Btree.Node<K, V>, indexes: ReadonlyArray<Index>, indexed?: Indexed<K, V>, source?: object) {
@@ -90,6 +92,25 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
     return this.#indexed?.lineage.isStale === false ? this.#indexed : undefined
   }
 
+  #locate(indexed: Indexed<K, V>, key: Key): Btree.Place<K, V> {
+    const last = this.#lastSearch
+    if (last?.indexed === indexed && last.key === key) return last.place
+    const place = Btree.locate(indexed.rows, key)
+    // The caller may change an array before the next search.
+    if (typeof key !== "object") this.#lastSearch = { key, indexed, place }
+    return place
+  }
+
+  /**
+   * Finds the row that a write is about to replace.
+   *
+   * @internal
+   */
+  static findForWrite<K extends Key, V, I, U>(table: Table<K, V, I, U>, key: Key): Btree.Stored<K, V> | undefined {
+    const indexed = #indexed in table ? table.#indexed : undefined
+    return (indexed === undefined ? Btree.locate(table.root, key) : table.#locate(indexed, key)).stored
+  }
+
   #placementOf(key: K, row: V): IndexSet.Placement {
     return this.indexes.map((index) => positionsOf(index, key, row))
   }
@@ -113,12 +134,13 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
       const root = Btree.set(this.root, key, row)
       return root === this.root && previous === undefined ? this : new Table(root, this.indexes, undefined, this)
     }
-    const old = Btree.findStored(usable.rows, key)
+    const place = this.#locate(usable, key)
+    const old = place.stored
     const from = old && this.#placementOf(old.key, old.value)
     const indexed = old && from ? this.#repaired(usable, old, from) : usable
     // Watches and `due` notice a mutated row only in a new table.
     if (old && Object.is(old.value, row)) return indexed === previous ? this : this.#next(indexed)
-    return this.#next(IndexSet.withRow(indexed, { key, value: row, checksum: old?.checksum }, from, to))
+    return this.#next(IndexSet.withRow(indexed, place, key, row, from, to))
   }
 
   /** A schema never fails because of an index function. If one throws, it throws again on the table's next use. */
@@ -141,7 +163,7 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   /** @internal */
   without(key: K): Table<K, V, I, U> {
     const usable = this.#usable()
-    const old = Btree.findStored(usable?.rows ?? this.root, key)
+    const old = Table.findForWrite(this, key)
     if (old === undefined) return this
     if (usable === undefined) return new Table(Btree.remove(this.root, key), this.indexes, undefined, this)
     const from = this.#placementOf(old.key, old.value)
