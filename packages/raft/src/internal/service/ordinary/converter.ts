@@ -13,6 +13,7 @@ import { presentOf, presentSomeOf } from "../codec/presentValue.ts"
 import { idOf, membersOf, partsOf, structOf, tagOf } from "../codec/schema/schemaAst.ts"
 import { isObject, shapeOf } from "../codec/schema/shape.ts"
 import { isArray, isSome, isStruct, millisOfDate, millisOfUtc } from "../determinism/timeValues.ts"
+import { addsOnlyBuiltIn } from "./builtInLinks.ts"
 
 type AST = SchemaAST.AST
 export type Fields = Record<string, unknown>
@@ -204,10 +205,11 @@ const ofPresent = (ast: AST, target: Target): Convert | undefined => {
   if (present !== undefined) {
     const isSame = areAlike(SchemaAST.toEncoded(ast), SchemaAST.toEncoded(present)) &&
       areAlike(SchemaAST.toType(ast), SchemaAST.toType(present))
-    return isSame ? ofPresent(present, target) : undefined
+    return isSame && addsOnlyBuiltIn(ast, present) ? ofPresent(present, target) : undefined
   }
   const some = presentSomeOf(ast)
   if (some === undefined) return make(ast, target)
+  if (!addsOnlyBuiltIn(ast, some)) return undefined
   const convert = make(withoutOptionalKey(some) ?? some, target)
   return convert && ((value) => {
     const converted = isSome(value) ? convert(Option.getOrUndefined(value)) : undefined

@@ -150,6 +150,23 @@ it("takes both shortcuts for class rows with dates, options and defaults", () =>
   }
 })
 
+it("rejects a value that a hand-written Option or default would restore as another", () => {
+  const option = Schema.String.pipe(Schema.decodeTo(Schema.Option(Schema.String), {
+    decode: SchemaGetter.transform((text: string) => text === "" ? Option.none<string>() : Option.some(text)),
+    encode: SchemaGetter.transform((text: Option.Option<string>) => Option.getOrElse(text, () => ""))
+  }))
+  const withDefault = Schema.optionalKey(Schema.String).pipe(Schema.decodeTo(Schema.String, {
+    decode: SchemaGetter.transformOptionalEffect((text: Option.Option<string>) =>
+      Effect.succeedSome(Option.getOrElse(text, () => "") || "untitled")
+    ),
+    encode: SchemaGetter.passthrough()
+  }))
+  const accept = (type: Schema.Top, field: unknown) =>
+    OrdinaryCopy.make(Schema.Struct({ field: type }).ast)(undefined, { field }, { invalid: undefined })
+  assert.throws(() => accept(option, Option.some("")), /would be restored/)
+  assert.throws(() => accept(withDefault, ""), /would be restored/)
+})
+
 it("formats the dates from 1970 to 9999 as toISOString does", () => {
   const [encode, end] = [OrdinaryJson.encoder(Schema.Date.ast, declined), Date.UTC(10_000)]
   const random = Array.from({ length: 5000 }, () => Math.ceil(Math.random() * (end - 1)))
