@@ -89,7 +89,9 @@ export function* withChecksums<K, V>(node: Node<K, V>, checksums: Int32Array, fi
 /** Keeps the entries that pass a test, in one scan of the tree. */
 export const filter = <K extends Key, V>(root: Node<K, V>, isKept: (key: K) => boolean): Node<K, V> => {
   const builder = new TreeBuilder<K, V>()
-  for (const { checksums, keys, values } of leaves(root, undefined, false)) {
+  for (const leaf of leaves(root, undefined, false)) {
+    const { keys, values } = leaf
+    const checksums = Leaf.checksumsOf(leaf)
     values.forEach((value, at) => {
       const key = keys[at]
       if (key !== undefined && isKept(key)) builder.add(key, value, checksums?.[at])

@@ -60,14 +60,19 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   }
 
   /** @internal */
-  *buildIndexes(): BulkLoad.Steps<IndexSet.Trees> {
+  *buildIndexes(): BulkLoad.Steps<IndexSet.Trees<View>> {
     this.#indexed = yield* IndexSet.build(this.indexes, this)
-    return this.#indexed.trees
+    return this.indexed()
   }
 
-  /** @internal */
-  flatIndexes(): IndexSet.Trees {
-    return this.#usable()?.trees ?? withoutPauses(this.buildIndexes())
+  /**
+   * The tables of older copies lack this method, so call `treesOf`.
+   *
+   * @internal
+   */
+  flatIndexes?(): IndexSet.Trees {
+    this.#indexed = this.#usable() ?? withoutPauses(IndexSet.build(this.indexes, this))
+    return this.#indexed.trees
   }
 
   /**
@@ -76,7 +81,7 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
    * @internal
    */
   indexed(): IndexSet.Trees<View> {
-    return this.flatIndexes().map(({ index, tree }) => ({ index, tree: viewOf(tree) }))
+    return treesOf(this).map(({ index, tree }) => ({ index, tree: viewOf(tree) }))
   }
 
   /**

@@ -9,7 +9,7 @@ import * as SchemaAST from "effect/SchemaAST"
 import type { Key } from "../../sortedMap/keyOrder.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { empty, fromIterable, SortedMap, withCopies } from "../../sortedMap/sortedMap.ts"
-import { Table } from "../../sortedMap/table.ts"
+import { Table, treesOf } from "../../sortedMap/table.ts"
 import { type Entries, isSmall } from "../../sortedMap/validation.ts"
 import { withoutDefault, withoutOptionalKey } from "../codec/decodingDefault.ts"
 import { someOf } from "../codec/encodedOption.ts"
@@ -92,7 +92,7 @@ const ofSortedMap = ({ indexes, key: keySchema }: Of<"Collection">, row: SchemaA
       complete: (restored, isValid) => {
         const kept = of(after, restored instanceof SortedMap ? [...restored] : [])
         // Otherwise a follower would index all rows in one step, for its first read as the leader.
-        if (kept instanceof Table) kept.flatIndexes()
+        if (kept instanceof Table) treesOf(kept)
         if (isValid) validMaps.advance(before, kept)
         return kept
       }
