@@ -59,6 +59,7 @@ describe("effect-raft", () => {
   it.effect("shows every member, whichever node it connects to", () =>
     seeded(Effect.gen(function*() {
       const { effectRaft, leader } = yield* start({ seeds: ["n3"] })
+      yield* TestClock.adjust(1000)
 
       const { code, out } = yield* effectRaft("status")
 

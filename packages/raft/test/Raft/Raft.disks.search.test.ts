@@ -150,6 +150,7 @@ describe("a node whose disk was wiped", () => {
       yield* nodes.start(leader.id)
       const next = yield* nodes.awaitLeader
       assert.strictEqual(next.id, leader.id)
+      yield* TestClock.adjust(1000)
       assert.deepStrictEqual(next.applied, ["a", "b"])
     })))
 
