@@ -6,7 +6,7 @@ import * as Btree from "./btree.ts"
 import * as IndexNode from "./indexNode.ts"
 import type { Key } from "./keyOrder.ts"
 
-export type View = Btree.Node<IndexNode.Position, Key>
+export type View<K = Key> = Btree.Node<IndexNode.Position, K>
 
 const mapEntries = <A>(node: IndexNode.Node, read: (node: IndexNode.Node, at: number) => A): Array<A> => {
   const all: Array<A> = []

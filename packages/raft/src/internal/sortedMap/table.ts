@@ -60,7 +60,7 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
   }
 
   /** @internal */
-  *buildIndexes(): BulkLoad.Steps<IndexSet.Trees<View>> {
+  *buildIndexes(): BulkLoad.Steps<IndexSet.Trees<View<K>>> {
     this.#indexed = yield* IndexSet.build(this.indexes, this)
     return this.indexed()
   }
@@ -80,8 +80,9 @@ export class Table<K extends Key, out V, out I, out U = never> extends SortedMap
    *
    * @internal
    */
-  indexed(): IndexSet.Trees<View> {
-    return treesOf(this).map(({ index, tree }) => ({ index, tree: viewOf(tree) }))
+  indexed(): IndexSet.Trees<View<K>> {
+    // An index holds only the primary keys of its own table.
+    return treesOf(this).map(({ index, tree }) => ({ index, tree: viewOf(tree) as View<K> }))
   }
 
   /**
