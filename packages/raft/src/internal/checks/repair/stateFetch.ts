@@ -156,6 +156,8 @@ export class StateFetch {
         this.unreadableUntil.set(source, clock.now() + unreadableDelay)
         unreadable ??= `This version cannot read the state of ${source} either: ${error.detail}`
       } else failures.push(error.message)
+      // This source may only be a heartbeat behind, whereas the next may be down and cost a request's whole timeout.
+      if (unreadable === undefined && clock.now() - gap.since < gracePeriod) return
     }
     if (unreadable !== undefined && gap.failure !== "Unreadable") this.block(gap, "Unreadable", unreadable)
     if (gap.failure !== undefined || clock.now() - gap.since < gracePeriod) return
