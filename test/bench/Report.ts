@@ -26,6 +26,12 @@ const lossesOf = ({ ratios }: Results): ReadonlyArray<string> => {
   })
 }
 
+/** Splits the description of a machine into its hardware, and its versions of the kernel and Node. */
+const partsOf = ({ machine }: Results) => {
+  const [hardware, software] = machine.split(/(?<= GiB), /)
+  return { hardware, software }
+}
+
 const section = (results: Results): string =>
   [
     `## ${results.title}`,
@@ -34,12 +40,13 @@ const section = (results: Results): string =>
     markdown(figures(results)),
     ...lossesOf(results),
     ...results.absent.map(({ name, why }) => `Skipped: ${name}. ${why}`),
-    `${roundsOf(results)} of \`${results.command}\`, at commit ${results.commit}. ${meaningOf(results)}`
+    `${roundsOf(results)} of \`${results.command}\`, at commit ${results.commit}, `
+    + `on ${partsOf(results).software}. ${meaningOf(results)}`
   ].join("\n\n")
 
-/** Names the machine. Throws unless all results share it. */
+/** Names the hardware. Throws unless all results share it. */
 const machineOf = (all: ReadonlyArray<Results>): string => {
-  const machines = new Set(all.map(({ machine }) => machine))
+  const machines = new Set(all.map((results) => partsOf(results).hardware))
   const [machine] = machines
   if (machine !== undefined && machines.size === 1) return machine
   throw new Error(`measure every table on one machine, not on:\n${[...machines].join("\n")}`)

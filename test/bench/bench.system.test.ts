@@ -35,6 +35,13 @@ describe("the performance page", () => {
     assert.throws(() => Report.print(all().map((results, at) => ({ ...results, machine: `${at}` }))), /one machine/)
   })
 
+  it("names a table that ran on the same hardware with another kernel", () => {
+    const on = (at: number) => `2 × CPU, 24 GiB, linux ${at === 0 ? 8 : 7}`
+    const page = Report.print(all().map((results, at) => ({ ...results, machine: on(at) })))
+    assert.include(page, "measured on 2 × CPU, 24 GiB.")
+    assert.lengthOf(page.split(" on linux 8."), 2)
+  })
+
   it("records a measured table with its commit, and keeps the other tables", async ({ onTestFinished }) => {
     const folder = await mkdtemp(join(tmpdir(), "effect-raft-"))
     onTestFinished(() => rm(folder, { recursive: true }))
@@ -45,7 +52,7 @@ describe("the performance page", () => {
     Report.record(folder, folder, published)
 
     assert.deepStrictEqual(all(folder), all().map((results) => results.table === "jobs" ? measured : results))
-    assert.include(await readFile(join(folder, "performance.md"), "utf8"), "`pnpm bench jobs`, at commit 0123abcd.")
+    assert.include(await readFile(join(folder, "performance.md"), "utf8"), "`pnpm bench jobs`, at commit 0123abcd,")
   })
 })
 
