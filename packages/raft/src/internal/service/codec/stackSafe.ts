@@ -4,7 +4,7 @@
  * Effect's parsers recurse on the call stack, by a dozen frames per level in an untagged union, and would overflow the
  * stack even on values within the depth limit. This module copies a schema and wraps the parser of each
  * `Schema.suspend`. That parser is not part of Effect's public API. If another Effect version changes it, a self-test
- * disables the wrapper. The copy also gets the JSON parser of `jsonStrings.ts`.
+ * disables the wrapper. The copy also gets the decoders of `jsonStrings.ts` and `utcStrings.ts`.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -16,6 +16,7 @@ import { tooDeep } from "./depthLimit.ts"
 import { hasJsonString, parseJson, parsesJson } from "./jsonStrings.ts"
 import { membersOf, someLinked, structOf, tagOf } from "./schema/schemaAst.ts"
 import { isObject } from "./schema/shape.ts"
+import { hasUtcString, utcDecoderOf } from "./utcStrings.ts"
 
 type AST = SchemaAST.AST
 
@@ -115,18 +116,20 @@ const changesOf = (ast: AST): object => {
   }
 }
 
-const wrappedLink = (link: SchemaAST.Link): SchemaAST.Link =>
-  copy(link, {
+const wrappedLink = (link: SchemaAST.Link): SchemaAST.Link => {
+  const decode = parsesJson(link) ? parseJson : utcDecoderOf(link)
+  return copy(link, {
     to: wrapped(link.to),
-    transformation: parsesJson(link) ? copy(link.transformation, { decode: parseJson }) : link.transformation
+    transformation: decode === undefined ? link.transformation : copy(link.transformation, { decode })
   })
+}
 
 const copies = new WeakMap<AST, AST>()
 
 const wrapped = (ast: AST): AST => {
   const known = copies.get(ast)
   if (known !== undefined) return known
-  const safe = someLinked(ast, SchemaAST.isSuspend) || hasJsonString(ast)
+  const safe = someLinked(ast, SchemaAST.isSuspend) || hasJsonString(ast) || hasUtcString(ast)
     ? copy(ast, { ...changesOf(ast), encoding: ast.encoding?.map(wrappedLink) })
     : ast
   copies.set(ast, safe)
