@@ -1,4 +1,5 @@
 /** Converts between the instances of a `Schema.Class` and their fields, without running checks. */
+import { identity } from "effect/Function"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as CompiledParsers from "./compiledParsers.ts"
@@ -9,5 +10,8 @@ export const classCodecOf = (ast: SchemaAST.AST): Codec | undefined => {
   const transformation = ast.encoding?.[0].transformation
   if (transformation?._tag !== "Transformation") return undefined
   const codec = Schema.make<Schema.Codec<unknown, unknown>>(Schema.decodeTo(Schema.Any, transformation)(Schema.Any).ast)
-  return { encode: CompiledParsers.encoder(codec), decode: CompiledParsers.decoder(codec) }
+  return {
+    encode: transformation.encode._tag === "Passthrough" ? identity : CompiledParsers.encoder(codec),
+    decode: CompiledParsers.decoder(codec)
+  }
 }

@@ -9,6 +9,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as Text from "../../../shared/Text.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
+import { generate } from "./generate.ts"
 import { isTrusted } from "./schema/schemaAst.ts"
 
 export interface FastCommandCodec {
@@ -110,6 +111,3 @@ const reader = (head: string, fields: ReadonlyArray<Field>): FastCommandCodec["r
   return at + 2 !== end || ${differsFrom("}]")} ? undefined : { ${values.join(", ")} }`
   )
 }
-
-/** Field names are the only external input, and they are embedded in the code as JSON string literals. */
-const generate = <F>(parameters: ReadonlyArray<string>, body: string): F => new Function(...parameters, body) as F
