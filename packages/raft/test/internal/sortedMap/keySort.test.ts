@@ -1,7 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { withoutPauses } from "../../../src/internal/primitives/withoutPauses.ts"
 import { compare, type Key } from "../../../src/internal/sortedMap/keyOrder.ts"
-import { orderOf, stepSize } from "../../../src/internal/sortedMap/keySort.ts"
+import { orderOf, orderOfTuples, stepSize } from "../../../src/internal/sortedMap/keySort.ts"
+import { TupleList } from "../../../src/internal/sortedMap/tupleList.ts"
 import { SeededRandom } from "../../fixtures/SeededRandom.ts"
 
 const random = new SeededRandom(5)
@@ -31,12 +32,24 @@ it.each(Object.entries<() => Key>({
   }
 })
 
+it("sorts more floats than fit in one chunk or step", () => {
+  const float = () => (random.between(0, 2000) - 1000) * oneOf(1, 1 / 3, Number.MIN_VALUE, 1e300)
+  const keys = Array.from({ length: 40_000 }, () => [oneOf(true, false), float()])
+  const expected = [...keys.keys()].toSorted((one, other) => compare(keys[one]!, keys[other]!))
+  assert.deepStrictEqual([...withoutPauses(orderOf(keys))], expected)
+})
+
 it.each([Number, BigInt])("reads a bounded number of keys between two pauses (%#)", (convert) => {
   let reads = 0
-  const keys = Array.from({ length: 4 * stepSize }, (_, at) => ["same", convert(at * 7919 % 5003)])
-  const steps = orderOf(
-    new Proxy(keys, { get: (all, name) => (reads += Number(name !== "length"), Reflect.get(all, name)) })
-  )
+  class Counted extends TupleList {
+    override elementAt(index: number, column: number): Key | undefined {
+      if (column === 1) reads++
+      return super.elementAt(index, column)
+    }
+  }
+  const tuples = new Counted()
+  for (let at = 0; at < 4 * stepSize; at++) tuples.add(["same", convert(at * 7919 % 5003)])
+  const steps = orderOfTuples(tuples)
   for (let isDone = false; !isDone; reads = 0) {
     isDone = steps.next().done === true
     assert.isBelow(reads, 3 * stepSize)
