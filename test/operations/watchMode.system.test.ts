@@ -56,7 +56,7 @@ it("keeps the data through edits of a handler, a payload and the service list", 
   const cwd = mkdtempSync(join(results, "watch-"))
   const file = join(cwd, "app.mjs")
   writeFileSync(file, sourceOf(0, first))
-  const env = { ...process.env, FORCE_COLOR: "0", NODE_COMPILE_CACHE: join(cwd, "cache") }
+  const env = { ...process.env, FORCE_COLOR: "0" }
   const child = spawn(process.execPath, ["--watch", file], { cwd, env })
   const closed = once(child, "close")
   onTestFinished(async () => {

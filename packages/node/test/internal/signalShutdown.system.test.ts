@@ -2,8 +2,9 @@ import { assert, it } from "@effect/vitest"
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
+import { programOf } from "../../../../test/fixtures/programs.ts"
 
-const program = join(import.meta.dirname, "../fixtures/signalledServer.ts")
+const program = programOf("signalledServer")
 const clean = "responded\nstopped\nstopped\n"
 
 it.each([
