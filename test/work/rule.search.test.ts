@@ -5,6 +5,7 @@ import { Cause, Clock, Duration, Effect, Fiber, Layer, Logger } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
 import { once } from "node:events"
 import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import { sampleOf } from "../fixtures/completeRun.ts"
 import { type Kind, kinds, type Services, type Worker } from "./Kinds.ts"
 
 interface Run {
@@ -102,11 +103,13 @@ const failures: Readonly<Record<string, Effect.Effect<unknown, unknown>>> = {
 
 const gaveUp = /gave up on|is stuck/
 
-describe.each(Object.entries(kinds))("%s", (_, kind) => {
+describe.each(Object.entries(kinds))("%s", (name, kind) => {
   const test = (title: string, make: (trial: Trial) => Effect.Effect<void>) =>
     it.effect(title, () => make(new Trial(kind)))
 
-  for (const [event, failure] of Object.entries(failures)) {
+  // The sample gives each of the two queues, and each way to take jobs, all four failures.
+  const column = Number(name.includes("SqlQueue")) + Number(name.includes("worker"))
+  for (const [event, failure] of sampleOf(Object.entries(failures), kind.isQueue ? 2 : 1, column)) {
     test(`a handler that ${event} uses up its attempts, is reported once, and can be retried`, (trial) => {
       let isFixed = false
       return trial.run({ timeout: 1000, handler: () => isFixed ? Effect.void : failure }, function*() {

@@ -3,6 +3,7 @@ import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Logger, Option, Result, Schema } from "effect"
 import { Locks, Replicated } from "effect-raft"
+import { isComplete } from "../../../test/fixtures/completeRun.ts"
 
 const { Array: List, Int, Record, String: Text, Struct } = Schema
 
@@ -141,7 +142,9 @@ describe("a command that takes a generated ID", () => {
     "is compared at the end of a chain if the ID is %s",
     ([, naming]) =>
       Effect.gen(function*() {
-        assert.strictEqual(yield* outcomeOf(shop(naming), shop(naming), { requireSuccess: true }), "passes")
+        // A check that passes runs all of its rounds, so the sample has fewer.
+        const options = { requireSuccess: true, ...isComplete ? {} : { rounds: 2 } }
+        assert.strictEqual(yield* outcomeOf(shop(naming), shop(naming), options), "passes")
         assert.include(yield* outcomeOf(shop(naming), shop(naming, "Refund")), "If you edited Refund")
       })
   )

@@ -84,7 +84,7 @@ const runOf = (seed: number, options: Partial<TestCluster.Options> = {}) => {
 describe("a service on a cluster with faults", () => {
   it("stays linearizable for remote clients", () => {
     let succeeded = 0
-    for (const seed of seeds(Seeds.amount(2, 50))) {
+    for (const seed of seeds(Seeds.amount(2, 50, 1))) {
       const report = runOf(seed, { clients: 1, outside: 2, members: members[seed % 4] ?? {} })
       assert.strictEqual(report.verdict, "good", `seed ${seed}: ${report.why}\n${report.trace.slice(-30).join("\n")}`)
       succeeded +=
