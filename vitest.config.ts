@@ -50,6 +50,8 @@ export default defineConfig({
     env: {
       // Tests start hundreds of Node.js processes from mostly the same sources. The cache halves their startup time.
       NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/node", import.meta.url)),
+      // The type checker is written in Go, and needs less CPU time with fewer garbage collections.
+      GOGC: "300",
       // Bundles older than this timestamp are rebuilt: see `test/fixtures/programs.ts`.
       RUN_BEGAN: `${Date.now()}`
     }

@@ -120,7 +120,8 @@ describe("the guide", () => {
   it("has examples that compile in strict mode", async () => {
     const files = new Map(programs.map(({ name, text }) => [`${name}.ts`, text]))
     const tsc = fileURLToPath(new URL("node_modules/typescript/bin/tsc", root))
-    assert.strictEqual(await runNode("types", files.set("tsconfig.json", configuration), [tsc, "-p", "."]), "")
+    const args = [tsc, "-p", ".", "--checkers", "1"]
+    assert.strictEqual(await runNode("types", files.set("tsconfig.json", configuration), args), "")
   })
 
   it.each([...new Set(scripts.map(({ page }) => page))])("documents the actual output in %s", async (page) => {

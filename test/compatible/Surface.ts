@@ -6,7 +6,7 @@
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join, relative } from "node:path"
-import { tsc } from "../released/Release.ts"
+import { typeErrorsIn } from "../released/Release.ts"
 import { compilerOptions } from "./CurrentPackages.ts"
 import { type Exported, exportsOf, modulesOf } from "./Exports.ts"
 
@@ -94,7 +94,7 @@ export const compare = (
   }
 
   writeFileSync(join(work, "tsconfig.json"), JSON.stringify({ compilerOptions }))
-  for (const report of tsc(["-p", "."], work).split(/\n(?=\S)/).filter((each) => each.trim() !== "")) {
+  for (const report of typeErrorsIn(work).split(/\n(?=\S)/).filter((each) => each.trim() !== "")) {
     const [location = "", message = report] = report.split(/,\d+\): error /)
     const assertion = assertions.get(location)
     const problem = assertion === undefined ? report : formatProblem(assertion, message)

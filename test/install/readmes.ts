@@ -9,7 +9,7 @@ import { promisify } from "node:util"
 import { folders } from "../../scripts/packaging/packages.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { withoutBusyWarnings } from "../fixtures/printed.ts"
-import { root, tsc } from "../released/Release.ts"
+import { root, typeErrorsIn } from "../released/Release.ts"
 import * as Application from "../stacks/Application.ts"
 
 /** The package that requires a newer Effect. It must still install alongside the oldest version. */
@@ -43,7 +43,7 @@ export const runReadmes = Effect.fnUntraced(function*(directory: string, package
   const programs = yield* writePrograms(directory, packages)
   const compilerOptions = { strict: true, module: "NodeNext", target: "ES2024", types: ["node"], noEmit: true }
   writeFileSync(join(directory, "tsconfig.json"), JSON.stringify({ compilerOptions }))
-  assert.strictEqual(tsc(["-p", "."], directory), "")
+  assert.strictEqual(typeErrorsIn(directory), "")
   for (const [name, program] of programs) {
     const prints = [...program.matchAll(/^\/\/ prints: (.*)$/gm)].map((match) => `${match[1]}\n`).join("")
     const { stdout } = yield* Effect.promise(() =>
