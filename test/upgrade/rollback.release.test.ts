@@ -24,7 +24,7 @@ it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write
     })
 
     yield* deploy(current, [0, 1])
-    assert.include((yield* cli("status")).text, "Level 3 needs n3 (not upgraded).")
+    assert.include((yield* cli("status")).text, "Level 4 needs n3 (not upgraded).")
     const early = yield* cli("finalize")
     assert.match(early.text, /Nothing was changed.*n3.*Upgrade effect-raft on every member/s)
     assert.strictEqual(early.code, 2)
@@ -39,17 +39,17 @@ it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write
     yield* deploy(old)
     yield* verify
     yield* deploy(current)
-    assert.include((yield* cli("finalize")).text, "is now at feature level 3")
+    assert.include((yield* cli("finalize")).text, "is now at feature level 4")
     yield* writes
     yield* verify
     const { alarms, featureLevel } = JSON.parse((yield* cli("status", "--json")).out)
-    assert.deepStrictEqual([alarms, featureLevel.current], [[], 3])
+    assert.deepStrictEqual([alarms, featureLevel.current], [[], 4])
     assert.deepStrictEqual(failures(), [])
     const file = yield* backUp("after.backup")
-    assert.include((yield* Effect.flip(OldBackup.open(file))).message, "format version 4")
+    assert.include((yield* Effect.flip(OldBackup.open(file))).message, "format version 5")
     const restored = { name: "restored", members: [{ id: "r1", address: "127.0.0.1:1" }], restoration: 1 }
     const plan = yield* Restoration.plan((yield* Backup.open(file)).description, restored, "r1")
-    assert.strictEqual(plan.snapshot.membership.format, 3)
+    assert.strictEqual(plan.snapshot.membership.format, 4)
 
     for (const at of [0, 2]) {
       yield* assertRefused(at)
@@ -65,7 +65,7 @@ it.live("a cluster rolls back to 0.5.0 until it is finalized, and loses no write
       directory: join(root, "n4"),
       storage: "files"
     })
-    const advice = "n4 does not support feature level 3. Upgrade effect-raft on n4"
+    const advice = "n4 does not support feature level 4. Upgrade effect-raft on n4"
     // The first attempts may end before the node listens.
     const added = yield* Effect.repeat(cli("add", "n4", joining.address, "--timeout", "4s"), {
       until: ({ text }) => text.includes(advice),

@@ -105,7 +105,7 @@ it("an issue has the row's position in the whole table, and a parse without chec
   assert.throws(() => decode(unchecked), /\[50\]/)
 })
 
-it.effect.each([[2, false], [3, true]] as const)(
+it.effect.each([[2, false], [3, true], [4, true]] as const)(
   "at feature level %i, a cluster shares rows: %s",
   ([featureLevel, isShared]) => {
     class Shop extends Replicated.Service<Shop>()("app/Shop", {
