@@ -9,7 +9,9 @@
  * several times as long as copying as many bytes of state.
  */
 import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import * as Log from "../../engine/data/Log.ts"
+import type { Index } from "../../engine/data/LogPosition.ts"
 import { type Change, isMember } from "../../engine/data/membership/Membership.ts"
 import * as Sizes from "../../engine/data/Sizes.ts"
 import { isLeader, type State } from "../../engine/data/State.ts"
@@ -45,11 +47,13 @@ const [retryDelay, maxAttempts] = [50, 100] as const
 
 /**
  * Takes a snapshot if the change would let a new member replay entries that an edited handler may apply differently.
- * Also tries to take one if the replay would be long. The change does not depend on that snapshot's success.
+ * Also tries to take one if the replay would be long, and the snapshot is still the one at `initial`. The change does
+ * not depend on that snapshot's success.
  */
-export const ensure = Effect.fnUntraced(function*(
+const ensure = Effect.fnUntraced(function*(
   current: { readonly state: State },
   change: Change,
+  initial: Index,
   { replay, requiredSnapshot }: Pick<StateGuard, "replay" | "requiredSnapshot">,
   operations: Pick<AdminRequests, "snapshot">
 ): Effect.fn.Return<void, Fatal | MembershipError> {
@@ -66,7 +70,7 @@ export const ensure = Effect.fnUntraced(function*(
       `a new member starts from a snapshot, but ${current.state.id} could not take one: ${reason}. Try again`
     return Effect.fail(new MembershipError({ reason: "Pending", detail }))
   }
-  if (!isNeeded() && savesReplay(current.state)) {
+  if (!isNeeded() && current.state.snapshot.index === initial && savesReplay(current.state)) {
     yield* Effect.catchTag(operations.snapshot(), "Unknown", () => Effect.void)
   }
   for (let attempts = 0; isNeeded(); attempts++) {
@@ -75,3 +79,19 @@ export const ensure = Effect.fnUntraced(function*(
     yield* Effect.catchTag(operations.snapshot(), "Unknown", ({ reason }) => reject(reason))
   }
 })
+
+/**
+ * Returns a function that prepares one change at a time. An operator repeats its request during a slow snapshot. If the
+ * repeated request took another snapshot, or did not wait, a snapshot would end during the transfer and restart it.
+ */
+export const make = (
+  current: { readonly state: State },
+  guard: Pick<StateGuard, "replay" | "requiredSnapshot">,
+  operations: Pick<AdminRequests, "snapshot">
+) => {
+  const lock = Semaphore.makeUnsafe(1)
+  return (change: Change): Effect.Effect<void, Fatal | MembershipError> =>
+    addsState(current.state, change)
+      ? lock.withPermit(ensure(current, change, current.state.snapshot.index, guard, operations))
+      : Effect.void
+}

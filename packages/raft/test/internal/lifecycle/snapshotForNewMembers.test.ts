@@ -1,7 +1,7 @@
 /** A sole node grows. The new members must get the state that it has served, and without a long replay. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Schema } from "effect"
+import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, RaftConfig, Replicated, Storage, Transport } from "effect-raft"
 
 class Billing extends Replicated.Service<Billing>()("app/Billing", {
@@ -120,5 +120,39 @@ it.effect.each([
     yield* raft.addLearner({ id: "n2", address: "n2", ...isWitness && { isWitness } })
     const status = yield* raft.status
     assert.deepStrictEqual([status.members.length, status.snapshot >= before + log], [2, isTaken])
+  }).pipe(Effect.provide(node), inVirtualTime)
+})
+
+// The CLI repeats its request every 10 seconds. A snapshot that ends after the change would restart the transfer.
+it.effect.each([
+  { kind: "required", hasSnapshot: false },
+  { kind: "optional", hasSnapshot: true }
+])("repeated requests for a member all wait for one slow $kind snapshot", ({ hasSnapshot }) => {
+  let [started, ended] = [0, 0]
+  const storage = Effect.map(MemoryStorage.make(MemoryStorage.makeDisk()), (made): Storage.Storage["Service"] => ({
+    ...made,
+    takeSnapshot: (index, bytes) => {
+      started++
+      return Effect.tap(Effect.delay(made.takeSnapshot(index, bytes), 4000), Effect.sync(() => ended++))
+    }
+  }))
+  const node = notes({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }).pipe(
+    Layer.provide([Layer.effect(Storage.Storage, storage), Layer.succeed(Transport.Transport, MemoryNetwork.make())])
+  )
+  const write = Effect.replicateEffect(
+    Notes.use((service) => service.Set({ text: "x".repeat(100_000), copies: 1 })),
+    13
+  )
+  return Effect.gen(function*() {
+    const raft = yield* Raft.Raft
+    if (hasSnapshot) yield* Effect.andThen(write, snapshot)
+    const expected = ended + 1
+    const requestAt = Effect.fnUntraced(function*(millis: number) {
+      yield* Effect.delay(write, millis)
+      yield* Effect.sleep("1 second")
+      yield* Effect.retry(raft.addLearner({ id: "n2", address: "n2" }), { schedule: Schedule.spaced(200), times: 1 })
+      assert.deepStrictEqual({ started, ended }, { started: expected, ended: expected })
+    })
+    yield* Effect.forEach([0, 2000], requestAt, { concurrency: 2 })
   }).pipe(Effect.provide(node), inVirtualTime)
 })
