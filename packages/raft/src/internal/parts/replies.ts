@@ -65,10 +65,20 @@ export const awaitReply = (reply: unknown, timeout: number): Effect.Effect<unkno
   )
 }
 
-/** Returns a query's result, after waiting up to `timeout` milliseconds if the query is queued. */
-export const awaitResult = (result: unknown, timeout: number): Effect.Effect<unknown, Busy> => {
+/**
+ * Returns a query's result, after waiting up to `timeout` milliseconds if the query is queued. The timeout starts again
+ * while `keepsWaiting` returns true.
+ */
+export const awaitResult = (
+  result: unknown,
+  timeout: number,
+  keepsWaiting?: () => boolean
+): Effect.Effect<unknown, Busy> => {
   if (!(result instanceof QueuedResult)) return Effect.succeed(result)
   const reason = `${result.waiters.part} is still applying earlier commands on this node`
-  const orElse = () => Effect.fail(new Busy({ kind: "Lagging", retryAfter: 1000, reason }))
-  return result.waiters.during(Effect.timeoutOrElse(result.result, { duration: timeout, orElse }))
+  const expiry: Effect.Effect<never, Busy> = Effect.flatMap(
+    Effect.sleep(timeout),
+    () => keepsWaiting?.() === true ? expiry : Effect.fail(new Busy({ kind: "Lagging", retryAfter: 1000, reason }))
+  )
+  return result.waiters.during(Effect.raceFirst(result.result, expiry))
 }

@@ -49,6 +49,13 @@ export class WaitQueue<C extends Waiting> {
     for (const caller of this.queue) if (caller.expiresAt !== undefined) caller.expiresAt += millis
   }
 
+  /** Starts the timeouts of these callers again, which moves them to the end of the queue. */
+  restart(callers: ReadonlyArray<C>, expiresAt: number): void {
+    const moved = new Set(callers)
+    for (const caller of callers) caller.expiresAt = expiresAt
+    this.queue = [...this.queue.filter((caller) => !moved.has(caller)), ...callers]
+  }
+
   /** Returns the callers whose deadline has passed. */
   late(now: number): ReadonlyArray<C> {
     const late: Array<C> = []

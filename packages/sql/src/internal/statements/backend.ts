@@ -90,6 +90,8 @@ export interface Backend {
   readonly maxCommandBytes?: number
   /** Waits until the node has applied enough of the log to satisfy the read consistency in `options`. */
   readonly catchUp: (options: ReadOptions) => Effect.Effect<void, Failure>
+  /** On a member with a file, like `catchUp`, but also waits until a stale view has those rows. */
+  readonly awaitRows?: (options: ReadOptions) => Effect.Effect<void, Failure>
   readonly read: (request: Request, options: ReadOptions) => Effect.Effect<Outcome, Failure>
   /**
    * On a remote client, runs queries at one point in time, up to the first that fails. Returns undefined if one request

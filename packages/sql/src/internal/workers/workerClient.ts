@@ -80,6 +80,10 @@ export class WorkerClient {
     return this.#pending.keys().next().value
   }
 
+  isInFlight(id: number): boolean {
+    return this.#pending.has(id)
+  }
+
   /** Sends a call and returns its ID. */
   send<A>(
     name: string,

@@ -1,4 +1,6 @@
 /** Authorization of the statements of remote clients. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import { scan } from "../../statements/parsing/scanner.ts"
 import { kindOf, type StatementKind } from "../../statements/parsing/statementKind.ts"
 import type { RequestHead } from "../../statements/protocol/messages.ts"
@@ -27,6 +29,17 @@ export const mayReserve = (allowed: Allowed | undefined): boolean =>
 
 /** Whether a client may receive the names of changed tables. A predicate policy always allows this. */
 export const mayWatch = (allowed: Allowed): boolean => typeof allowed === "function" || allowed.includes("read")
+
+/** Whether the current request's errors may name the statements of other callers. */
+export const SeesOtherStatements = Context.Reference<boolean>("@effect-raft/sql/SeesOtherStatements", {
+  defaultValue: () => true
+})
+
+/** Hides the statements of other callers from a client that may be unable to read the whole schema. */
+export const withVisibility = <A>(request: Effect.Effect<A>, allowed: Allowed | undefined): Effect.Effect<A> =>
+  allowed === undefined || typeof allowed !== "function" && allowed.includes("read")
+    ? request
+    : Effect.provideService(request, SeesOtherStatements, false)
 
 /** The keywords that start a valid statement of the kind `schema`. */
 const schemaKeyword = /^(?:alter|analyze|attach|begin|commit|create|detach|drop|end|pragma|reindex|vacuum)$/

@@ -23,7 +23,7 @@ import {
 import { denied } from "../../statements/protocol/rejections.ts"
 import type { Rejection, Step } from "../../statements/protocol/statement.ts"
 import { type Limit, StatementTimeout, TimeoutLimit } from "../../statements/statementTimeout.ts"
-import { type Allowed, mayReserve, mayWatch, rejectionOf } from "./authorization.ts"
+import { type Allowed, mayReserve, mayWatch, rejectionOf, withVisibility } from "./authorization.ts"
 import type { ChangeFeed } from "./changeFeed.ts"
 import type { Member } from "./deduplication.ts"
 import * as Server from "./server.ts"
@@ -46,7 +46,7 @@ const authorize = (allowed: Allowed, head: RequestHead, items: ReadonlyArray<Ste
 export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowed, limit: Limit, feed?: ChangeFeed) {
   const server = yield* Server.make(member)
   const handle = (head: RequestHead, items: ReadonlyArray<Step>) =>
-    Effect.flatMap(server.handle(head, items, mayReserve(allowed)), (reply) => {
+    Effect.flatMap(withVisibility(server.handle(head, items, mayReserve(allowed)), allowed), (reply) => {
       const cursor = cursorOf(head)
       if (feed === undefined || cursor === undefined || reply.head._tag !== "Done") return Effect.succeed(reply)
       return Effect.map(feed.poll(cursor), (changes) => ({ ...reply, head: { ...reply.head, changes } }))

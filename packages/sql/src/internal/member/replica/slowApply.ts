@@ -14,10 +14,10 @@ import * as Option from "effect/Option"
 import { Buffer } from "node:buffer"
 
 /** A batch that takes this many milliseconds is slow. */
-const slowBatch = 100
+export const slowBatch = 100
 
 /** The maximum additional wait of a caller, in milliseconds. It matters only if the apply is stuck. */
-const maxWait = 10 * 60_000
+export const maxWait = 10 * 60_000
 
 const stillApplying = "the write may or may not take effect: this node is still applying a slow entry, "
   + "which an operator may skip; run `effect-raft alarms` for details"
