@@ -8,7 +8,7 @@ import type { Cluster } from "./Cluster.ts"
 import { faultsOf, type Row, stallsOf } from "./Report.ts"
 import * as Runs from "./Runs.ts"
 
-const basicKinds = ["read", "insert", "transaction", "command", "lock", "job", "sqlJob"] as const
+const basicKinds = ["read", "insert", "transaction", "command", "lock", "job", "sqlJob", "staleRead"] as const
 
 const kindsOf = ({ records }: Cluster) => records === 0 ? basicKinds : [...basicKinds, "visit"] as const
 
@@ -23,6 +23,8 @@ export interface Options {
   readonly backgroundMillis: number
   /** The time after which an operation counts as stalled. */
   readonly limitMillis: number
+  /** Runs at the end of each event. Requests that are still in flight are added to the row later. */
+  readonly onRow?: (row: Row) => Effect.Effect<void>
 }
 
 export type Event = readonly [name: string, operation: Effect.Effect<unknown, string, Scope.Scope>]
@@ -30,7 +32,7 @@ export type Event = readonly [name: string, operation: Effect.Effect<unknown, st
 /** The operation of a row that measures only the load. It starts no background work. */
 export const idle = Effect.sleep("5 seconds")
 
-const decodeKeys = Schema.decodeSync(Schema.fromJsonString(Schema.Array(Schema.String)))
+export const decodeKeys = Schema.decodeSync(Schema.fromJsonString(Schema.Array(Schema.String)))
 
 /** Compares each member's keys with the acknowledged ones. A failed write may be stored, but only once. */
 const compare = Effect.fnUntraced(function*({ members, records }: Cluster, acknowledged: ReadonlyArray<string>) {
@@ -93,7 +95,7 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
     const key = `${kind}-${sent++}`
     const response = yield* cluster.send(kind, key)
     row.requests.push({ ...response, kind, sentAt, millis: performance.now() - start })
-    if (response.isOk && kind !== "read") acknowledged.add(key)
+    if (response.isOk && kind !== "read" && kind !== "staleRead") acknowledged.add(key)
   })
 
   const sample = Effect.promise(async () => {
@@ -155,6 +157,7 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
     auditRuns(cluster, rows, row, since)
     row.warnings.push(...cluster.newWarnings())
     for (const line of [...stallsOf(row), ...faultsOf(row)]) yield* Effect.logWarning(line)
+    yield* options.onRow?.(row) ?? Effect.void
     if (row.error !== undefined) break
   }
   yield* finish
