@@ -166,17 +166,18 @@ it.live("a backup replaces the snapshot that a SqliteStorage no longer has, if t
     const { directory, flags, raft, sql, stop } = yield* start("app", {
       recoveryWindow: 0,
       storage: "sqlite",
-      config: { entriesKept: 3 }
+      // The log also has entries that take content samples.
+      config: { entriesKept: 10 }
     })
     yield* sql`CREATE TABLE accounts (name)`
     yield* succeed("backup", path("old.backup"), ...flags)
-    for (const _ of Array(4)) yield* sql`UPDATE accounts SET name = 1`
+    for (const _ of Array(11)) yield* sql`UPDATE accounts SET name = 1`
     yield* succeed("backup", path("new.backup"), ...flags)
     yield* sql`INSERT INTO accounts VALUES ('in the log')`
     yield* sql`DELETE FROM accounts`
-    const mistake = yield* raft.snapshot
-    yield* stop
+    yield* Effect.andThen(raft.snapshot, stop)
 
+    const { index: mistake } = JSON.parse(yield* succeed("sql", "log", directory, "--search", "delete", "--json"))
     const recover = ["sql", "recover", directory, path("before.db"), "--before", `${mistake}`]
     yield* reject(/start from an older backup/, ...recover)
     yield* reject(/the log does not continue the backup/, ...recover, "--backup", path("old.backup"))
