@@ -3,6 +3,7 @@ import { Effect, Exit, Fiber } from "effect"
 import { type ReadRequest, Reads, type Ready } from "../../../../src/internal/driver/requests/reads.ts"
 import { defaults } from "../../../../src/RaftConfig.ts"
 import { Fatal, NotLeader, Unknown } from "../../../../src/RaftError.ts"
+import { PatientQuery } from "../../../../src/shared/SlowWork.ts"
 
 const options = { consistency: "linearizable", maxAge: Number.POSITIVE_INFINITY } as const
 
@@ -198,6 +199,24 @@ describe("reads", () => {
       reads.ready({ _tag: "ReadReady", read: 1, index: 4, validUntil: later })
       reads.expire(requestTimeout)
       assert.include(`${caller.pollUnsafe()}`, "has applied its log up to entry 3, but the query needs entry 4")
+    }))
+
+  it.effect("outlast their timeout if they are patient, but only once a quorum has confirmed them", () =>
+    Effect.gen(function*() {
+      const { reads } = make()
+      let keepsWaiting = true
+      const read = fork(reads.read(new PatientQuery(() => keepsWaiting), options))
+      const confirmed = yield* read
+      reads.collect(0, false)
+      reads.ready({ _tag: "ReadReady", read: 1, index: 4, validUntil: later })
+      const unconfirmed = yield* read
+      reads.collect(10, false)
+      reads.expire(defaults.requestTimeout)
+      reads.expire(defaults.requestTimeout + 10)
+      assert.deepStrictEqual([confirmed.pollUnsafe(), unconfirmed.pollUnsafe()?._tag], [undefined, "Failure"])
+      keepsWaiting = false
+      reads.expire(reads.callers.expiry)
+      assert.include(`${confirmed.pollUnsafe()}`, "the query needs entry 4")
     }))
 
   it.effect("time out if they are stale and the state machine stays busy", () =>
