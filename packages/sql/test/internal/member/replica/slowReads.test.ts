@@ -19,7 +19,7 @@ const make = Effect.map(Clock.Clock, (clock) => {
     isSlow: true,
     onSlow: undefined,
     whyBlocked: () => undefined,
-    pipeline: { drained: Effect.never, isEmpty: false },
+    pipeline: { closeGroup: () => {}, drained: Effect.never, isEmpty: false },
     stuck: { current: () => undefined, millis: 0, outline: undefined },
     worker: { load: 1 }
   }
