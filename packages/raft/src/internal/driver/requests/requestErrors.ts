@@ -2,6 +2,7 @@
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import { Busy, Fatal, NotLeader, Unknown } from "../../../RaftError.ts"
+import { mustWait } from "./overtaking.ts"
 
 /** The errors of a command or query. The type of error indicates whether the command may have happened. */
 export type RequestError = NotLeader | Busy | Unknown | Fatal
@@ -17,6 +18,7 @@ export class RequestErrors {
   record(exit: Exit.Exit<unknown, unknown>): void {
     if (Exit.isSuccess(exit)) return
     const error = Result.getOrUndefined(Exit.findError(exit))
-    if (isRequestError(error)) this.counts[error._tag]++
+    // A query that must wait has not failed.
+    if (isRequestError(error) && error !== mustWait) this.counts[error._tag]++
   }
 }

@@ -3,7 +3,7 @@ import { Effect, Exit, Fiber } from "effect"
 import { type ReadRequest, Reads, type Ready } from "../../../../src/internal/driver/requests/reads.ts"
 import { defaults } from "../../../../src/RaftConfig.ts"
 import { Fatal, NotLeader, Unknown } from "../../../../src/RaftError.ts"
-import { PatientQuery } from "../../../../src/shared/SlowWork.ts"
+import { OvertakingQuery, PatientQuery } from "../../../../src/shared/SlowWork.ts"
 
 const options = { consistency: "linearizable", maxAge: Number.POSITIVE_INFINITY } as const
 
@@ -217,6 +217,13 @@ describe("reads", () => {
       keepsWaiting = false
       reads.expire(reads.callers.expiry)
       assert.include(`${confirmed.pollUnsafe()}`, "the query needs entry 4")
+    }))
+
+  it.effect("do not count as failed if they may not overtake, because their callers then wait", () =>
+    Effect.gen(function*() {
+      const { reads } = make()
+      const error = yield* Effect.flip(reads.read(new OvertakingQuery(), { ...options, consistency: "stale" }))
+      assert.deepStrictEqual([error._tag, reads.callers.failures.counts.Busy, reads.callers.count], ["Busy", 0, 0])
     }))
 
   it.effect("time out if they are stale and the state machine stays busy", () =>
