@@ -49,11 +49,21 @@ export class WaitQueue<C extends Waiting> {
     for (const caller of this.queue) if (caller.expiresAt !== undefined) caller.expiresAt += millis
   }
 
-  /** Starts the timeouts of these callers again, which moves them to the end of the queue. */
+  /** Starts the timeouts of these waiting callers again, which moves them to the end of the queue. */
   restart(callers: ReadonlyArray<C>, expiresAt: number): void {
+    // Optimization: late callers are at the front, so the rest of the queue is not scanned.
+    const { queue } = this
     const moved = new Set(callers)
-    for (const caller of callers) caller.expiresAt = expiresAt
-    this.queue = [...this.queue.filter((caller) => !moved.has(caller)), ...callers]
+    let kept = 0
+    for (const caller of queue) {
+      if (moved.size === 0) break
+      if (!moved.delete(caller)) queue[kept++] = caller
+    }
+    queue.splice(kept, callers.length)
+    for (const caller of callers) {
+      caller.expiresAt = expiresAt
+      queue.push(caller)
+    }
   }
 
   /** Returns the callers whose deadline has passed. */
