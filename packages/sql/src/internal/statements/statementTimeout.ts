@@ -25,6 +25,9 @@ export const ReplayAllowance = Context.Reference<number>("@effect-raft/sql/Repla
 /** A replay shorter than this many milliseconds ends before the watchdog can notice it. */
 const minReplayCost = 10
 
+/** A transaction that ran for this many milliseconds is slow enough to log a timeout. */
+const minLoggedCost = 500
+
 /** Allows extra time for replaying a transaction: four times `replayCost`, the duration of its first run. */
 export const allowReplay = <A>(call: Effect.Effect<A>, replayCost: number): Effect.Effect<A> =>
   replayCost < minReplayCost ? call : Effect.provideService(call, ReplayAllowance, 4 * replayCost)
@@ -56,6 +59,13 @@ export const timeoutIn = (fiber: Fiber.Fiber<unknown, unknown>, fallback: number
   const limit = fiber.getRef(TimeoutLimit)
   return Math.min(overrideIn(fiber) ?? fallback, limit === "statementTimeout" ? fallback : limit)
 }
+
+/**
+ * The timeout to log with a fiber's write, or 0 for the default. A slow transaction gets twice `replayCost`, because
+ * its statements may have had their own timeouts.
+ */
+export const timeoutToLog = (fiber: Fiber.Fiber<unknown, unknown>, replayCost = 0): number =>
+  Math.max(timeoutIn(fiber, 0), replayCost < minLoggedCost ? 0 : 2 * replayCost)
 
 /**
  * Whether a request should stop waiting for a log entry that has run for `entryMillis`. The limit is twice the timeout,

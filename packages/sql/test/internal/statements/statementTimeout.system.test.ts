@@ -1,8 +1,12 @@
 /** `Sql.StatementTimeout` on a member and over HTTP, and the outcome of a write that outlasts it in the log. */
 import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
-import { Cause, type Duration, Effect, Exit, Layer, Schedule } from "effect"
+import { Cause, type Duration, Effect, Exit, Fiber, Layer, Schedule } from "effect"
 import { MemoryNetwork, Operator } from "effect-raft"
+import { vi } from "vitest"
+import { SlowApply } from "../../../src/internal/member/replica/slowApply.ts"
+import { encodeV2, timeoutOf, withTimeout } from "../../../src/internal/statements/protocol/commandCodec.ts"
+import { command, request } from "../../OneDatabase.ts"
 import { clientOf, serve } from "../../route.ts"
 import { cluster, endless, reasonOf, startAlone } from "../../runaway.ts"
 
@@ -89,3 +93,34 @@ it.live(
       assert.lengthOf(yield* sql`SELECT n FROM t`, 6)
     }).pipe(Effect.scoped)
 )
+
+it.live("a write within its own timeout fails no request that has a shorter one", () =>
+  Effect.gen(function*() {
+    const { members, network, start } = yield* cluster(["n1"], { statementTimeout: "2 seconds" })
+    const { raft, sql } = yield* start("n1")
+    yield* sql`CREATE TABLE t (n)`
+    const slow = withTimeout(encodeV2(command(request(`INSERT INTO t ${endless}`))), 300_000)
+    yield* Effect.forkChild(Effect.exit(raft.propose(slow)))
+    const stuck = Effect.map(raft.status, ({ alarms = [] }) => /entry (\d+) is stuck/.exec(JSON.stringify(alarms))?.[1])
+    const index = yield* Effect.repeat(stuck, { until: (each) => each !== undefined, schedule: Schedule.spaced(50) })
+    const requests = [sql`SELECT count(*) FROM t`, sql`INSERT INTO t VALUES (1)`]
+    const waiting = yield* Effect.forEach(requests, (each) => Effect.forkChild(within(900)(each)))
+    const transport = yield* Layer.build(Layer.provide(MemoryNetwork.layerTransport, network))
+    const operator = yield* Effect.provideContext(Operator.connect({ members, responseTimeout: 20_000 }), transport)
+    yield* operator.node("n1").skipEntry!(Number(index))
+    yield* Fiber.joinAll(waiting)
+  }).pipe(Effect.scoped))
+
+it.live("a write, a transaction and VACUUM log their timeout", () =>
+  Effect.gen(function*() {
+    const applies = vi.spyOn(SlowApply.prototype, "beforeApply")
+    yield* Effect.addFinalizer(() => Effect.sync(() => applies.mockRestore()))
+    const member = yield* startAlone()
+    yield* member.sql`CREATE TABLE t (n)`
+    for (const sql of [member.sql, yield* clientOf({ urls: [yield* serve(member.sql)], requestTimeout: 30_000 })]) {
+      const insert = sql`INSERT INTO t VALUES (1)`
+      yield* within("5 minutes")(Effect.all([insert, sql.withTransaction(insert), sql`VACUUM`]))
+    }
+    const logged = applies.mock.calls.flatMap(([commands]) => commands.map(({ payload }) => timeoutOf(payload)))
+    assert.deepStrictEqual(logged.filter((millis) => millis > 0), Array.from({ length: 6 }, () => 300_000))
+  }).pipe(Effect.scoped))
