@@ -49,7 +49,7 @@ const writing = (after?: number) => {
   const readers: LocalBackend.Readers = {
     flush: () => events.push("flush"),
     read: () => Effect.succeed({ rows: [] }),
-    view: Effect.die("unused")
+    view: Effect.die(new Error("this node has no reader"))
   }
   const recording: typeof call = (name, ...args) => (events.push(name), call(name, ...args))
   const backend = LocalBackend.make(raft, recording, readers, { maxCommandBytes: 1000 })
@@ -125,3 +125,9 @@ it.effect("a command fails with Unknown if its result is lost to a snapshot or a
       assert.instanceOf(yield* Effect.flip(backend.commit(insert())), Unknown)
     }
   }))
+
+it.effect("a worker's failure is reported without the name of its error class", () =>
+  Effect.gen(function*() {
+    const error = yield* Effect.flip(writing().backend.view({}))
+    assert.strictEqual(error.message, "this node has no reader; try again in 1000 ms")
+  }).pipe(Effect.scoped))
