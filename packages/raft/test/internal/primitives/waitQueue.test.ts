@@ -25,3 +25,15 @@ it("settled callers are released even while an earlier caller is pending", () =>
   assert.isBelow(others.filter(({ expiresAt }) => expiresAt === 16).length, 100)
   assert.deepStrictEqual([queue.expiry, queue.late(20)], [15, [first]])
 })
+
+it("restarted callers expire last, and the others keep their order", () => {
+  for (let subset = 0; subset < 32; subset++) {
+    const queue = new WaitQueue<Waiting>()
+    const callers = Array.from({ length: 5 }, (_, id) => ({ id, answer: {}, expiresAt: id }))
+    for (const caller of callers) queue.add(caller)
+    const moved = callers.filter(({ id }) => (subset & 1 << id) !== 0)
+    const kept = callers.filter((caller) => !moved.includes(caller))
+    queue.restart(moved, 10)
+    assert.deepStrictEqual([queue.count, queue.late(9), queue.late(10)], [5, kept, [...kept, ...moved]])
+  }
+})
