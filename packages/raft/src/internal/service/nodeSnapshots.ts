@@ -2,7 +2,7 @@
 import { isInternal } from "../../shared/InternalCommands.ts"
 import * as Text from "../../shared/Text.ts"
 import { firstIn, isEnabled } from "../primitives/serviceCapabilities.ts"
-import * as Codecs from "./codec/codecs.ts"
+import { Unsupported } from "./codec/unsupported.ts"
 import { stabilize, type Steps } from "./determinism/stabilize.ts"
 import { type HostedService, type HostedServices, isOwner, isSingle, ownerOf } from "./multiService.ts"
 import { isExhaustion } from "./resourceErrors.ts"
@@ -42,10 +42,10 @@ function* withOrderHint({ described: { id } }: HostedService, reading: Reading<u
   } catch (cause) {
     if (isExhaustion(cause) || cause instanceof NewerState) throw cause
     const hint = `If ${id} was not always the first typed service, restore the original order in Replicated.node`
-    const message = cause instanceof Codecs.Unsupported
+    const message = cause instanceof Unsupported
       ? `${cause.message}. ${hint}`
       : `${explainMismatch(cause)}. ${hint}`
-    throw new Codecs.Unsupported(message, { cause })
+    throw new Unsupported(message, { cause })
   }
 }
 
@@ -58,7 +58,7 @@ const checkNotRetired = (all: ReadonlyArray<HostedService>, retiredIds: unknown)
     !isDefault && Array.isArray(retiredIds) && retiredIds.includes(id)
   )
   if (lost !== undefined) {
-    throw new Codecs.Unsupported(
+    throw new Unsupported(
       `${lost.described.id} was retired and the snapshot lacks its state, so a rollback cannot restore it. ` +
         `Start the node with a version that has Replicated.retired("${lost.described.id}"), ` +
         `or replace the node if the other members never retired the service. A new service needs a different ID`
@@ -96,7 +96,7 @@ const keepOf = (services: HostedServices): StateCodec<States>["keep"] => (states
 /** Skips the state of a retired service. Throws for any other service that this node does not run. */
 function* skipState({ retired }: HostedServices, id: unknown, source: JsonScanner): Reading<void> {
   if (retired.some((each) => each === id)) return void (yield* source.value())
-  throw new Codecs.Unsupported(
+  throw new Unsupported(
     `it contains state of ${id}, and this version does not run that service. ` +
       `Start the node with a version that does, or that has Replicated.retired("${id}")`
   )

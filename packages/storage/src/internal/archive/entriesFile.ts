@@ -8,8 +8,7 @@ import type { Storage, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { type File, readAll } from "../disk/file.ts"
-import { corrupt } from "../wal/logScan.ts"
+import { corrupt, type File, readAll } from "../disk/file.ts"
 import * as WalRecord from "../wal/walRecord.ts"
 
 /** Consecutive entries of a log. */

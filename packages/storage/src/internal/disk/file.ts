@@ -2,7 +2,7 @@
  * The interface of an open file, with helpers for short reads and writes: `readAll` and `writeAll` repeat a call until
  * the whole buffer is transferred.
  */
-import { Failed, StorageError } from "effect-raft/Storage"
+import { Corrupt, Failed, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as ErrorCodes from "../errorCodes.ts"
 import { type DirectIo, diskFull } from "./directIo.ts"
@@ -34,6 +34,10 @@ export interface OnEventLoop {
 /** Creates a `Failed` storage error. `offset` is the position in the file, if known. */
 export const failed = (operation: string, path: string, cause: unknown, offset?: number): StorageError =>
   new StorageError({ reason: new Failed({ operation, path, cause, ...(offset !== undefined && { offset }) }) })
+
+/** Creates a `Corrupt` storage error. */
+export const corrupt = (path: string, offset: number, detail: string): StorageError =>
+  new StorageError({ reason: new Corrupt({ path, offset, detail }) })
 
 /**
  * Fills `buffer` starting at `position`. Returns the number of bytes read, which is short only at the end of the file.

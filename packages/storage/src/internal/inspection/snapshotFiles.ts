@@ -9,11 +9,10 @@ import * as Stream from "effect/Stream"
 import { basename, join } from "node:path"
 import { crc32 } from "../disk/crc32.ts"
 import { Disk } from "../disk/disk.ts"
-import { codeOf } from "../disk/file.ts"
+import { codeOf, corrupt } from "../disk/file.ts"
 import * as OrphanedSnapshots from "../snapshots/orphanedSnapshots.ts"
 import * as SnapshotFile from "../snapshots/snapshotFile.ts"
 import * as SnapshotNames from "../snapshots/snapshotNames.ts"
-import { corrupt } from "../wal/logScan.ts"
 import { isDamage } from "./inspectionResult.ts"
 
 export interface Named extends SnapshotTaken {

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import type { Disk } from "../disk/disk.ts"
-import { corrupt } from "../wal/logScan.ts"
+import { corrupt } from "../disk/file.ts"
 import { SnapshotWriter } from "./snapshotFile.ts"
 
 export class ReceivedSnapshot {

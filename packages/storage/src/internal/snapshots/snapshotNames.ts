@@ -4,7 +4,7 @@ import type { SnapshotTaken } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
 import { Disk } from "../disk/disk.ts"
-import { corrupt } from "../wal/logScan.ts"
+import { corrupt } from "../disk/file.ts"
 
 /** The temporary file for a snapshot that is being taken. */
 export const takenTempName = "taken.draft"

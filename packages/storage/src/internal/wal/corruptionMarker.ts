@@ -14,8 +14,8 @@ import { join } from "node:path"
 import { Reader, stringSize, Writer } from "../disk/bytes.ts"
 import { crc32 } from "../disk/crc32.ts"
 import { Disk } from "../disk/disk.ts"
+import { corrupt } from "../disk/file.ts"
 import * as SmallFile from "../disk/smallFile.ts"
-import { corrupt } from "./logScan.ts"
 import * as WalRecord from "./walRecord.ts"
 
 export interface Marker extends Damaged {

@@ -4,9 +4,8 @@
 import type { LogPosition } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import * as Effect from "effect/Effect"
-import { failed, readAll } from "../disk/file.ts"
+import { corrupt, failed, readAll } from "../disk/file.ts"
 import type { LogIndex, Row } from "./logIndex.ts"
-import * as LogScan from "./logScan.ts"
 import * as Segment from "./segment.ts"
 import * as WalRecord from "./walRecord.ts"
 
@@ -69,7 +68,7 @@ const readRows = Effect.fnUntraced(function*(segment: Segment.Segment, rows: Rea
     const entries = entriesIn(segment, row, record)
     if (entries === undefined) {
       const detail = `entries ${row.first} to ${row.last} are corrupt`
-      return yield* LogScan.corrupt(file.path, row.offset, detail)
+      return yield* corrupt(file.path, row.offset, detail)
     }
     slabs.push(entries)
   }

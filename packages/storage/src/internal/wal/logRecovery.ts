@@ -4,7 +4,7 @@ import * as Recovery from "effect-raft/Recovery"
 import { Corrupt, type Damaged, type StorageWrite } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { BufferedReader } from "../disk/bufferedReader.ts"
-import { failed } from "../disk/file.ts"
+import { corrupt, failed } from "../disk/file.ts"
 import type { Marker } from "./corruptionMarker.ts"
 import { LogIndex } from "./logIndex.ts"
 import * as LogScan from "./logScan.ts"
@@ -52,7 +52,7 @@ export const recover = Effect.fnUntraced(
       if (scanned !== undefined && scanned.nextSequence !== sequence) {
         const detail =
           `the segment starts at record ${sequence} instead of record ${scanned.nextSequence}: a segment is missing`
-        return yield* LogScan.corrupt(file.path, 0, detail)
+        return yield* corrupt(file.path, 0, detail)
       }
       last = position
       scanned = yield* LogScan.scan({
@@ -78,7 +78,7 @@ export const recover = Effect.fnUntraced(
     if (hasGap(replay)) {
       const { log } = replay.recovered
       const missing = `entries ${log.boundary.index + 1} to ${Math.min(index.first - 1, log.last)}`
-      return yield* LogScan.corrupt(path, 0, `${missing} are not in any segment: an earlier segment is missing`)
+      return yield* corrupt(path, 0, `${missing} are not in any segment: an earlier segment is missing`)
     }
     const found: RecoveredLog = {
       ...replay,
@@ -154,7 +154,7 @@ const assertOneDisk = Effect.fnUntraced(function*([oldest, ...others]: ReadonlyA
     const found = header.identity.incarnation
     if (found === incarnation) continue
     const detail = `the segment has disk ID ${found}, but earlier segments have ${incarnation}`
-    return yield* LogScan.corrupt(file.path, 0, detail)
+    return yield* corrupt(file.path, 0, detail)
   }
 })
 
@@ -205,7 +205,7 @@ export const damageIn = Effect.fnUntraced(function*(
   for (const each of laterSegments) reach = (yield* LogScan.lastReach(yield* scanOptions(each, options))) ?? reach
   // Fail if the extent of the loss is unknown: the records after the corruption are missing or from an older term.
   if (reach === undefined || reach.term < recovered.hardState.term) {
-    return yield* LogScan.corrupt(segment.file.path, end, damage.detail)
+    return yield* corrupt(segment.file.path, end, damage.detail)
   }
   const found = new Corrupt({ path: segment.file.path, offset: end, detail: damage.detail })
   const damaged: Damaged = { ...Recovery.farther(marker, reach), found }

@@ -23,9 +23,9 @@
  */
 import type { Log } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
-import { Corrupt, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import type { BufferedReader } from "../disk/bufferedReader.ts"
+import { corrupt } from "../disk/file.ts"
 import * as TornWrite from "./tornWrite.ts"
 import * as WalRecord from "./walRecord.ts"
 
@@ -72,9 +72,6 @@ export interface Damage {
   /** The term and log position at the segment's last intact record. Undefined if there is none. */
   readonly reach: Recovery.Reach | undefined
 }
-
-export const corrupt = (path: string, offset: number, detail: string): StorageError =>
-  new StorageError({ reason: new Corrupt({ path, offset, detail }) })
 
 export const scan = Effect.fnUntraced(function*(options: Options) {
   const { hasCheckpoint, start, visit, window } = options

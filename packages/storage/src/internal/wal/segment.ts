@@ -16,9 +16,9 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { dirname, join } from "node:path"
 import { Disk } from "../disk/disk.ts"
-import { failed, type File, readAll, writeAll } from "../disk/file.ts"
+import { corrupt, failed, type File, readAll, writeAll } from "../disk/file.ts"
 import * as OwnerMismatch from "../ownerMismatch.ts"
-import * as LogScan from "./logScan.ts"
+import type * as LogScan from "./logScan.ts"
 import * as SegmentHeader from "./segmentHeader.ts"
 import * as WalRecord from "./walRecord.ts"
 
@@ -103,7 +103,7 @@ export const open = Effect.fnUntraced(function*(directory: string, sequence: num
 const readHeader = Effect.fnUntraced(function*(file: File, expected: Identity | undefined) {
   const bytes = Buffer.alloc(SegmentHeader.maxSize)
   const decoded = SegmentHeader.decode(bytes.subarray(0, yield* readAll(file, bytes, 0)))
-  if (decoded._tag === "Damaged") return yield* LogScan.corrupt(file.path, decoded.offset, decoded.detail)
+  if (decoded._tag === "Damaged") return yield* corrupt(file.path, decoded.offset, decoded.detail)
   if (decoded._tag === "Unsupported") {
     const { offset, version } = decoded
     return yield* new StorageError({ reason: new UnsupportedFormat({ path: file.path, offset, version }) })

@@ -4,12 +4,13 @@ import type * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { blend } from "./jsonVariants.ts"
 import { PayloadVariants } from "./payloadVariants.ts"
-import { type Payloads, pick, type Step } from "./randomCommands.ts"
+import type { Payloads, Step } from "./randomCommands.ts"
 import { kindOf } from "./replies.ts"
 import type { Leaf, ValuePool } from "./valuePool.ts"
 import { EarlierPayloads } from "./values/earlierPayloads.ts"
 import { freshValues } from "./values/generatedDefaults.ts"
 import { withNearDates } from "./values/nearDates.ts"
+import { pick } from "./values/randomChoice.ts"
 
 export interface Options {
   readonly random: Random.Random

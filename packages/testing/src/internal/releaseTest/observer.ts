@@ -9,8 +9,9 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { Node } from "./machineNode.ts"
 import { fieldsOf, PayloadVariants } from "./payloadVariants.ts"
-import { pick, type Step } from "./randomCommands.ts"
+import type { Step } from "./randomCommands.ts"
 import { type Leaf, leavesOf, ValuePool } from "./valuePool.ts"
+import { pick } from "./values/randomChoice.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

@@ -3,8 +3,8 @@ import type * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { limitsOf } from "./boundaryValues.ts"
 import { fieldsIn, isObject } from "./jsonVariants.ts"
-import { pick } from "./randomCommands.ts"
 import { type Leaf, mapLeaves, type Source } from "./valuePool.ts"
+import { pick } from "./values/randomChoice.ts"
 import { similarTo } from "./values/similarValues.ts"
 
 /**

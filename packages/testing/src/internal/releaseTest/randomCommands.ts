@@ -14,6 +14,7 @@ import * as Schema from "effect/Schema"
 import { isPrevious, tagOf } from "./commandVersions.ts"
 import { replaceLeaves } from "./jsonVariants.ts"
 import { freshValues, type MapGenerated, mapperOf } from "./values/generatedDefaults.ts"
+import { pick } from "./values/randomChoice.ts"
 
 /** Payloads, keyed by the command's name in the log. A name without a version covers all versions. */
 export type Payloads = Readonly<Record<string, ReadonlyArray<unknown>>>
@@ -141,10 +142,6 @@ const messageOf = (defect: unknown): string => defect instanceof Error ? defect.
 const common: ReadonlyArray<unknown> = [1, 2, 3, "a", "b", "1", "2"]
 
 export const delays = [0, 0, 0, 0, 1, 1000, 60_000, 3_600_000, 86_400_000, "due", "due"] as const
-
-/** Picks a random element of a non-empty list. */
-export const pick = <A>(all: ReadonlyArray<A>, random: Random.Random): A | undefined =>
-  all[Math.floor(random.nextDoubleUnsafe() * all.length)]
 
 /** Replaces half of a step's strings and numbers with earlier values, as far as its schema allows. */
 const mix = (step: Step, seen: Array<unknown>, random: Random.Random): Step => {

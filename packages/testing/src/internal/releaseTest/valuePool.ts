@@ -5,7 +5,7 @@
  */
 import type * as Random from "effect/Random"
 import { isObject } from "./jsonVariants.ts"
-import { pick } from "./randomCommands.ts"
+import { pick } from "./values/randomChoice.ts"
 import { isPadded } from "./values/similarValues.ts"
 
 /** A string or number in a JSON value, with the name of the nearest field. It may be the key of a record. */

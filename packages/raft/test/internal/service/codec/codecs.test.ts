@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { BigDecimal, DateTime, Effect, Schema, SchemaTransformation } from "effect"
 import * as Codecs from "../../../../src/internal/service/codec/codecs.ts"
+import { Unsupported } from "../../../../src/internal/service/codec/unsupported.ts"
 
 const tags = ["Add", "a,b", `"`, "\\", "höher", "", "Add more", "__proto__"]
 const Args = Schema.Struct({ args: Schema.Any })
@@ -77,9 +78,9 @@ describe("a command in the log", () => {
       }
     }
     for (const text of [`["Subtract",${json}]`, `["Add",{"words":[]}]`]) {
-      assert.instanceOf(errorOf(text), Codecs.Unsupported)
+      assert.instanceOf(errorOf(text), Unsupported)
     }
-    for (const text of ["{}", `["Deep",""]`]) assert.notInstanceOf(errorOf(text), Codecs.Unsupported)
+    for (const text of ["{}", `["Deep",""]`]) assert.notInstanceOf(errorOf(text), Unsupported)
   })
 })
 

@@ -13,7 +13,7 @@ import { sizeOf } from "../../statements/protocol/commandCodec.ts"
 import type { Command, Step } from "../../statements/protocol/statement.ts"
 import { allowReplay, catchStopped } from "../../statements/statementTimeout.ts"
 import type { Writer } from "../../workers/writer.ts"
-import { orBusy } from "../transactions/optimisticExecution.ts"
+import { orBusy } from "../localErrors.ts"
 
 /**
  * A statement whose parameters exceed this many bytes gets a trial even if its SQL is proven. Functions such as `LIKE`

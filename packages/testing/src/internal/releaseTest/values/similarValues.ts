@@ -1,6 +1,6 @@
 /** Values that differ slightly from a given one. They expose an edit of a comparison, a normalization or a limit. */
 import type * as Random from "effect/Random"
-import { pick } from "../randomCommands.ts"
+import { pick } from "./randomChoice.ts"
 
 /** The length of a long string whose schema has no limit, and the largest limit that is tried. */
 const [unlimitedLength, maxLength] = [1100, 10_000]
