@@ -8,7 +8,7 @@ export const datedServices: ReadonlyArray<Row> = [
     find: "[services.first, ...services.others].some(isDated)",
     replace: "isDated(services.first)",
     removes: "provides dates to a service that is not listed first",
-    test: "packages/raft/test/internal/service/datedServices.test.ts"
+    test: "packages/raft/test/internal/service/machine/datedServices.test.ts"
   },
   {
     name: "later-query-does-not-wait-for-the-date",
@@ -16,7 +16,7 @@ export const datedServices: ReadonlyArray<Row> = [
     find: "prefixOf(service, services) + tag",
     replace: "tag",
     removes: "holds the queries of every service with dates",
-    test: "packages/raft/test/internal/service/datedServices.test.ts"
+    test: "packages/raft/test/internal/service/machine/datedServices.test.ts"
   },
   {
     name: "cluster-deadline-is-read-as-a-date",
@@ -24,7 +24,7 @@ export const datedServices: ReadonlyArray<Row> = [
     find: "time === \"date\" ? calendar : undefined",
     replace: "calendar",
     removes: "keeps `due` in cluster time beside a service with dates",
-    test: "packages/raft/test/internal/service/datedServices.test.ts"
+    test: "packages/raft/test/internal/service/machine/datedServices.test.ts"
   },
   {
     name: "one-dated-service-ends-the-ticks",
@@ -32,7 +32,7 @@ export const datedServices: ReadonlyArray<Row> = [
     find: ".some(({ timed }) => timed.awaitsClusterTime)",
     replace: ".every(({ timed }) => timed.awaitsClusterTime)",
     removes: "logs the time while any service has a deadline in cluster time",
-    test: "packages/raft/test/internal/service/datedServices.test.ts"
+    test: "packages/raft/test/internal/service/machine/datedServices.test.ts"
   },
   {
     name: "restored-cluster-times-count-as-dates",
@@ -40,7 +40,7 @@ export const datedServices: ReadonlyArray<Row> = [
     find: "machine.dateConversion?.restoring(agreed())",
     replace: "",
     removes: "takes the kind of time of a restored state from its snapshot",
-    test: "packages/raft/test/internal/service/datedServices.test.ts"
+    test: "packages/raft/test/internal/service/machine/datedServices.test.ts"
   },
   {
     name: "one-conversion-converts-all-services",
@@ -48,7 +48,7 @@ export const datedServices: ReadonlyArray<Row> = [
     find: " && kindIn(agreed, slot.id) === \"date\"",
     replace: "",
     removes: "converts each service at its own entry",
-    test: "packages/raft/test/internal/service/datedServices.test.ts"
+    test: "packages/raft/test/internal/service/machine/datedServices.test.ts"
   },
   {
     name: "every-change-stream-has-dates",
@@ -56,7 +56,7 @@ export const datedServices: ReadonlyArray<Row> = [
     find: "isDated && kindIn(event.agreed ?? [], id) !== \"cluster\" ? event.date : undefined",
     replace: "event.date",
     removes: "reports changes in the time of their service",
-    test: "packages/raft/test/internal/service/datedServices.cluster.test.ts"
+    test: "packages/raft/test/internal/service/machine/datedServices.cluster.test.ts"
   },
   {
     name: "every-service-waits-for-the-date",
@@ -64,6 +64,6 @@ export const datedServices: ReadonlyArray<Row> = [
     find: "isDated(service) ? node.calendar?.source : undefined",
     replace: "node.calendar?.source",
     removes: "serves a service in cluster time while the cluster has no date",
-    test: "packages/raft/test/internal/service/datedServices.cluster.test.ts"
+    test: "packages/raft/test/internal/service/machine/datedServices.cluster.test.ts"
   }
 ]

@@ -148,7 +148,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "    if (change !== undefined) throw new Rejection(change)\n",
     replace: "    if (change === \"\") throw new Rejection(change)\n",
     removes: "rejects a state that does not round-trip through a snapshot",
-    test: "packages/raft/test/internal/service/legacy/stateCheck.test.ts"
+    test: "packages/raft/test/internal/state/legacy/stateCheck.test.ts"
   },
   {
     name: "sqlite-does-not-sync",

@@ -8,7 +8,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: "(hasLevel3 || version === 1) && ",
     replace: "",
     removes: "keeps later versions of `onDue` out of the log until finalization",
-    test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"
+    test: "packages/raft/test/internal/capabilities/timeCapabilities.test.ts"
   },
   {
     name: "due-version-runs-before-all-have-it",
@@ -16,7 +16,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: " && offered.includes(versionCapability(id, version))",
     replace: "",
     removes: "runs a version of `onDue` only once all members have it",
-    test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"
+    test: "packages/raft/test/internal/capabilities/timeCapabilities.test.ts"
   },
   {
     name: "missing-due-version-is-ignored",
@@ -24,7 +24,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: "this.#times.missingVersion(agreed)",
     replace: "undefined",
     removes: "stops a node that lacks the logged version of `onDue`",
-    test: "packages/raft/test/internal/service/dueHandlers.versions.search.test.ts"
+    test: "packages/raft/test/internal/service/machine/dueHandlers.versions.search.test.ts"
   },
   {
     name: "checkpoint-omits-the-last-ticks",
@@ -32,7 +32,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: "this.isAlone && Handlers.hasDue(this.state.setup)",
     replace: "false",
     removes: "lets an idle sole node roll `onDue` back",
-    test: "packages/raft/test/internal/service/dueHandlers.versions.search.test.ts"
+    test: "packages/raft/test/internal/service/machine/dueHandlers.versions.search.test.ts"
   },
   {
     name: "kind-of-time-switches-silently",
@@ -40,7 +40,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: " ?? this.#times.conflict(agreed)",
     replace: "",
     removes: "stops a node that would misread stored times",
-    test: "packages/raft/test/internal/service/upgrade/dateConversion.search.test.ts"
+    test: "packages/raft/test/internal/service/machine/dateConversion.search.test.ts"
   },
   {
     name: "early-data-is-read-as-dates",
@@ -48,7 +48,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: "startsBelowLevel3 && sessionTable.date === undefined",
     replace: "false",
     removes: "refuses dates for data from below feature level 3",
-    test: "packages/raft/test/internal/service/upgrade/dateConversion.search.test.ts"
+    test: "packages/raft/test/internal/service/machine/dateConversion.search.test.ts"
   },
   {
     name: "refused-version-finalizes",
@@ -56,7 +56,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: "state.applied < state.role.since",
     replace: "false",
     removes: "keeps the feature level until the leader has applied its log",
-    test: "packages/raft/test/internal/service/upgrade/dateConversion.search.test.ts"
+    test: "packages/raft/test/internal/service/machine/dateConversion.search.test.ts"
   },
   {
     name: "stored-times-are-not-converted",
@@ -64,7 +64,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: "time + offset",
     replace: "time",
     removes: "converts stored cluster times to dates",
-    test: "packages/raft/test/internal/service/upgrade/dateConversion.search.test.ts"
+    test: "packages/raft/test/internal/service/machine/dateConversion.search.test.ts"
   },
   {
     name: "absent-member-keeps-the-due-version",
@@ -72,7 +72,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: "advertised?.byAllMet ?? common",
     replace: "common",
     removes: "rolls `onDue` back while a member is down",
-    test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"
+    test: "packages/raft/test/internal/capabilities/timeCapabilities.test.ts"
   },
   {
     name: "due-is-enabled-without-a-member",
@@ -80,7 +80,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: "logged === undefined ? common : ",
     replace: "",
     removes: "enables the first version of `onDue` only once all members have it",
-    test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"
+    test: "packages/raft/test/internal/capabilities/timeCapabilities.test.ts"
   },
   {
     name: "dates-end-before-the-rollback-does",
@@ -88,7 +88,7 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: " && advertised?.byNoPeer(dates) === true",
     replace: "",
     removes: "keeps the record of dates while a member may use them",
-    test: "packages/raft/test/internal/primitives/timeCapabilities.test.ts"
+    test: "packages/raft/test/internal/capabilities/timeCapabilities.test.ts"
   },
   {
     name: "new-due-version-keeps-the-old-deadline",
@@ -96,6 +96,6 @@ export const timeEdits: ReadonlyArray<Row> = [
     find: "functions !== this.selected?.functions",
     replace: "false",
     removes: "recomputes a pending deadline when the version of `due` changes",
-    test: "packages/raft/test/internal/service/datedServices.test.ts"
+    test: "packages/raft/test/internal/service/machine/datedServices.test.ts"
   }
 ]

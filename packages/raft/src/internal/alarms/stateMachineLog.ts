@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import type { Index } from "../../engine/data/LogPosition.ts"
 import type { Command, CommandFailed } from "../../StateMachine.ts"
-import { lineOf } from "../primitives/defects.ts"
-import type { EngineClock } from "../primitives/engineClock.ts"
+import type { EngineClock } from "../clocks/engineClock.ts"
+import { lineOf } from "../reporting/defects.ts"
 import type { Alarms } from "./alarms.ts"
 
 export interface Options {

@@ -3,12 +3,12 @@
  * snapshot codec makes the copy. `isMutated` returns true if the copy now encodes differently or has become invalid.
  */
 import * as Json from "../../shared/Json.ts"
-import { isObject } from "../service/codec/schema/shape.ts"
-import * as StrictJson from "../service/codec/strictJson.ts"
-import type { Codec } from "../service/codec/uncheckedCodec.ts"
-import * as Registry from "../service/registry.ts"
-import * as PartCodec from "../service/snapshot/partCodec.ts"
+import { isObject } from "../schema/ast/shape.ts"
+import type { Codec } from "../schema/codec/parsers/uncheckedCodec.ts"
+import * as StrictJson from "../schema/values/strictJson.ts"
+import * as Registry from "../service/definition/registry.ts"
 import { keyOf } from "../service/watch/queryKey.ts"
+import * as PartCodec from "../state/snapshot/partCodec.ts"
 
 interface WorkingCopy<A> {
   readonly value: A

@@ -1,6 +1,6 @@
 /** Exports the gauges of a cron job, in each process that runs the job. */
 import * as Effect from "effect/Effect"
-import { hasTestClock } from "../primitives/wallClock.ts"
+import { hasTestClock } from "../clocks/wallClock.ts"
 import { exportGauges } from "../work/workGauges.ts"
 import { describe, nextChange } from "./cronOverview.ts"
 import type { ReplicatedCron } from "./cronService.ts"

@@ -10,7 +10,7 @@ import * as Progress from "../../engine/data/Progress.ts"
 import { isLeader, type State } from "../../engine/data/State.ts"
 import { successorOf } from "../../engine/rules/election/Successor.ts"
 import { Backoff } from "../../shared/Backoff.ts"
-import type { EngineClock } from "../primitives/engineClock.ts"
+import type { EngineClock } from "../clocks/engineClock.ts"
 import type { Inbox } from "./inbox.ts"
 import { areStored } from "./logReads.ts"
 

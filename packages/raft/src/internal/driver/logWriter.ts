@@ -7,7 +7,7 @@
 import * as Effect from "effect/Effect"
 import type { WriteId } from "../../engine/data/Durability.ts"
 import type { Storage, StorageError, StorageWrite } from "../../Storage.ts"
-import type { EngineClock } from "../primitives/engineClock.ts"
+import type { EngineClock } from "../clocks/engineClock.ts"
 import { SerialTasks } from "../primitives/serialTasks.ts"
 
 export interface LogWriter {

@@ -5,8 +5,8 @@
  * therefore passes the same check, whether it is single, batched or a watch.
  */
 import type { ServedService } from "../remote/server/queryHandler.ts"
-import { tagOf } from "../service/commandVersions.ts"
-import type { Change } from "../service/watch/changeStream.ts"
+import type { Change } from "../service/definition/changeStream.ts"
+import { tagOf } from "../service/definition/commandVersions.ts"
 
 /** An operation that a browser client requests, as passed to an `Allowed` predicate. */
 export interface Use {

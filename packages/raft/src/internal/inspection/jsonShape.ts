@@ -1,8 +1,8 @@
 /** Describes the JSON of a schema in one line, like a TypeScript type. */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { idOf } from "../service/codec/schema/schemaAst.ts"
-import { hasDefault } from "../service/defaults/payloadDefaults.ts"
+import { idOf } from "../schema/ast/schemaAst.ts"
+import { hasDefault } from "../schema/defaults/payloadDefaults.ts"
 
 type AST = SchemaAST.AST
 

@@ -1,10 +1,10 @@
 /** Writes parts of a state as JSON, in fragments, so that the reader can pause or stop inside a large value. */
 import { memoize } from "effect/Function"
 import * as SchemaAST from "effect/SchemaAST"
-import * as StrictJson from "../service/codec/strictJson.ts"
-import * as ChunkPlan from "../service/snapshot/chunkPlan.ts"
-import * as PartCodec from "../service/snapshot/partCodec.ts"
-import { lengthOf, write } from "../service/snapshot/streamingEncoder.ts"
+import * as StrictJson from "../schema/values/strictJson.ts"
+import * as ChunkPlan from "../state/snapshot/chunkPlan.ts"
+import * as PartCodec from "../state/snapshot/partCodec.ts"
+import { lengthOf, write } from "../state/snapshot/streamingEncoder.ts"
 import { type Collection, fieldOf, open, type Struct, type Typed } from "./stateTree.ts"
 
 export type Fragments = Generator<string, void>

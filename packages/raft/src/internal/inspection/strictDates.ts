@@ -8,9 +8,9 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaTransformation from "effect/SchemaTransformation"
-import { changed } from "../service/codec/decodingDefault.ts"
-import { mappedParts } from "../service/codec/schema/mappedParts.ts"
-import { idOf, someLinked } from "../service/codec/schema/schemaAst.ts"
+import { changed } from "../schema/ast/decodingDefault.ts"
+import { mappedParts } from "../schema/ast/mappedParts.ts"
+import { idOf, someLinked } from "../schema/ast/schemaAst.ts"
 import * as DateText from "./dateText.ts"
 
 type AST = SchemaAST.AST

@@ -8,11 +8,11 @@ import { committedLevel } from "../../engine/rules/cluster/Finalization.ts"
 import type { Options as Config } from "../../RaftConfig.ts"
 import { StateMachine } from "../../StateMachine.ts"
 import type { OperatorStore } from "../alarms/operatorStore.ts"
+import { firstIn } from "../capabilities/serviceCapabilities.ts"
 import { Current as CurrentFeed } from "../commands/changes/changeNotifier.ts"
 import { hosted } from "../commands/services/serviceList.ts"
 import type { Current } from "../driver/engineState.ts"
 import type { PeerHandshake } from "../driver/peers/peerHandshake.ts"
-import { firstIn } from "../primitives/serviceCapabilities.ts"
 
 interface Context {
   readonly config: Pick<Config, "acceptReplay">

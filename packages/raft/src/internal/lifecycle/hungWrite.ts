@@ -4,8 +4,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import type { EngineClock } from "../clocks/engineClock.ts"
 import type { LogWriter } from "../driver/logWriter.ts"
-import type { EngineClock } from "../primitives/engineClock.ts"
 
 /** The least time that a stopping node gives a write, in milliseconds. */
 const minTimeout = 5000

@@ -6,7 +6,7 @@ import * as Exit from "effect/Exit"
 import type { NodeId } from "../../engine/data/LogPosition.ts"
 import { Fatal } from "../../RaftError.ts"
 import { StorageError } from "../../Storage.ts"
-import * as FailureLog from "../primitives/failureLog.ts"
+import * as FailureLog from "../reporting/failureLog.ts"
 import { isLasting } from "./exitCodes.ts"
 
 type Failure = Fatal | StorageError

@@ -2,12 +2,12 @@
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import { CommandFailed } from "../../StateMachine.ts"
-import { lineOf } from "../primitives/defects.ts"
-import * as CompiledParsers from "../service/codec/compiledParsers.ts"
-import { lossless, retryUnchecked } from "../service/codec/uncheckedCodec.ts"
-import type { Operation } from "../service/registry.ts"
-import { tryOr } from "../service/resourceErrors.ts"
-import { isExpectedError } from "../service/stateMachine.ts"
+import { tryOr } from "../primitives/resourceErrors.ts"
+import { lineOf } from "../reporting/defects.ts"
+import * as CompiledParsers from "../schema/codec/parsers/compiledParsers.ts"
+import { lossless, retryUnchecked } from "../schema/codec/parsers/uncheckedCodec.ts"
+import type { Operation } from "../service/definition/registry.ts"
+import { isExpectedError } from "../service/machine/stateMachine.ts"
 import * as Values from "./values.ts"
 
 export interface Reply {

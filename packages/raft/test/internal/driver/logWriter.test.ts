@@ -3,8 +3,8 @@ import { Clock, Effect, Fiber, Logger } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
+import { EngineClock } from "../../../src/internal/clocks/engineClock.ts"
 import * as LogWriter from "../../../src/internal/driver/logWriter.ts"
-import { EngineClock } from "../../../src/internal/primitives/engineClock.ts"
 
 it.effect("a closing node finishes its in-flight and queued writes", () =>
   Effect.gen(function*() {

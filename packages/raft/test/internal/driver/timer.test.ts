@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Clock, Duration, Effect } from "effect"
+import { EngineClock } from "../../../src/internal/clocks/engineClock.ts"
 import * as Timer from "../../../src/internal/driver/timer.ts"
-import { EngineClock } from "../../../src/internal/primitives/engineClock.ts"
 
 it.effect("a timer splits a distant deadline into sleeps within the platform's limit", () =>
   Effect.gen(function*() {

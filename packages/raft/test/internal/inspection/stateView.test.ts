@@ -9,7 +9,7 @@ import { shapeOf } from "../../../src/internal/inspection/jsonShape.ts"
 import { collectionsIn, type Typed } from "../../../src/internal/inspection/stateTree.ts"
 import { viewOf } from "../../../src/internal/inspection/stateView.ts"
 import { withoutPauses } from "../../../src/internal/primitives/withoutPauses.ts"
-import { hiding } from "../../../src/internal/service/codec/redactedJson.ts"
+import { hiding } from "../../../src/internal/schema/codec/parsers/redactedJson.ts"
 import type { Key } from "../../../src/internal/sortedMap/keyOrder.ts"
 import { type Codec, declarationsOf } from "../../fixtures/DeclaredStates.ts"
 

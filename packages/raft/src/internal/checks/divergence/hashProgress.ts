@@ -4,8 +4,8 @@
  */
 import * as Effect from "effect/Effect"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
+import type { EngineClock } from "../../clocks/engineClock.ts"
 import { silenceTimeout } from "../../machine/stateHolders.ts"
-import type { EngineClock } from "../../primitives/engineClock.ts"
 
 /** In milliseconds. A small state is hashed before its first notice is due. */
 const noticeInterval = 100

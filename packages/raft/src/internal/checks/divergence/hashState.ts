@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Checksum from "../../../shared/Checksum.ts"
 import type { KeptState } from "../../../StateMachine.ts"
-import type { WorkMeter } from "../../primitives/timeBudget.ts"
+import type { WorkMeter } from "../../clocks/timeBudget.ts"
 
 /** How long a capture may take to become ready, in milliseconds. */
 const readyTimeout = 10_000

@@ -1,9 +1,9 @@
 /** Captures this node's state at a requested index, hashes it, and reports the hashes. */
 import * as Effect from "effect/Effect"
 import type { Index } from "../../../engine/data/LogPosition.ts"
+import { WorkMeter } from "../../clocks/timeBudget.ts"
 import type { ComparedMachines } from "../../machine/partSet.ts"
 import type { ReplayTrace } from "../../machine/replayTrace.ts"
-import { WorkMeter } from "../../primitives/timeBudget.ts"
 import type { CheckContext, Options } from "./checkContext.ts"
 import type { HashExchange } from "./hashExchange.ts"
 import { hashState } from "./hashState.ts"

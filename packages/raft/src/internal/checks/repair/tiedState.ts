@@ -18,7 +18,7 @@ import { learnCommit } from "../../../engine/rules/replication/Commit.ts"
 import type { NamedFiles } from "../../../Storage.ts"
 import type { OperatorStore } from "../../alarms/operatorStore.ts"
 import type { ApplyTarget } from "../../machine/applyTarget.ts"
-import { messageOf } from "../../primitives/defects.ts"
+import { messageOf } from "../../reporting/defects.ts"
 
 export interface Options {
   readonly current: { readonly state: Pick<State, "commit" | "log" | "term"> }

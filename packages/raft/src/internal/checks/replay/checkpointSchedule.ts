@@ -3,8 +3,8 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Semaphore from "effect/Semaphore"
 import { Backoff } from "../../../shared/Backoff.ts"
-import type { EngineClock } from "../../primitives/engineClock.ts"
-import { TimeBudget, type WorkMeter } from "../../primitives/timeBudget.ts"
+import type { EngineClock } from "../../clocks/engineClock.ts"
+import { TimeBudget, type WorkMeter } from "../../clocks/timeBudget.ts"
 
 /** The delay after a change, in milliseconds. One save thus covers a burst of commands. */
 const saveDelay = 50

@@ -5,8 +5,8 @@
  * During the cooldown, the node applies commands without scanning again. A change is then late by at most
  * `cooldown.maxMillis`.
  */
+import type { EngineClock } from "../../clocks/engineClock.ts"
 import type { ServiceDeadlines } from "../../machine/deadlines.ts"
-import type { EngineClock } from "../../primitives/engineClock.ts"
 
 /** The cooldown lasts `factor` times as long as the preceding scan, up to `maxMillis`. */
 const cooldown = { factor: 10, maxMillis: 50 }

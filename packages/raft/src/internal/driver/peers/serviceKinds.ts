@@ -2,8 +2,8 @@
  * Detects two members that run different kinds of service, for example if one runs only SQL and the other only typed
  * services. Each would skip the other's commands, and a snapshot would then drop those commands from the log.
  */
+import { machinesIn } from "../../capabilities/serviceCapabilities.ts"
 import * as Attachment from "../../primitives/attachment.ts"
-import { machinesIn } from "../../primitives/serviceCapabilities.ts"
 
 /**
  * The kinds that a node can advertise in the handshake. `@typed` is a `Replicated` service. `@unprefixed` is a part

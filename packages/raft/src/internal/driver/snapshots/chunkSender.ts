@@ -15,7 +15,7 @@ import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import type { InstallSnapshot } from "../../../engine/data/Message.ts"
 import type { Storage, StorageError } from "../../../Storage.ts"
 import type { Connection } from "../../../Transport.ts"
-import type { EngineClock } from "../../primitives/engineClock.ts"
+import type { EngineClock } from "../../clocks/engineClock.ts"
 
 /** After this many consecutive sends of one chunk, each further send waits for `resendInterval` milliseconds. */
 const maxImmediateSends = 3

@@ -21,8 +21,8 @@ import { SnapshotUnavailable, SnapshotUnsupported } from "../../../StateMachine.
 import { snapshotBytes, type SnapshotTaken, type Storage, type StorageError } from "../../../Storage.ts"
 import { uncheckedSnapshot } from "../../checks/replay/replayAdvice.ts"
 import type { ApplyTarget, Taken } from "../../machine/applyTarget.ts"
-import { messageOf } from "../../primitives/defects.ts"
 import { withRetries } from "../../primitives/readRetries.ts"
+import { messageOf } from "../../reporting/defects.ts"
 import { SnapshotBackpressure } from "./snapshotBackpressure.ts"
 
 export interface SaveAndRestore {

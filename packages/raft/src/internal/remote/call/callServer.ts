@@ -1,5 +1,5 @@
 /** A member's side of an operator's call to a typed service; see `callApi.ts`. */
-import * as RedactedJson from "../../service/codec/redactedJson.ts"
+import * as RedactedJson from "../../schema/codec/parsers/redactedJson.ts"
 import * as Operations from "../protocol/payloadCodecs.ts"
 import type { RequestServer } from "../server/clientServer.ts"
 import type { CallServer } from "./callHandlers.ts"

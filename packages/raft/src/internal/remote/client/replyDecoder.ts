@@ -1,8 +1,8 @@
 /** Decodes the outcomes in a response with the client's own version of the schemas. */
 import * as Effect from "effect/Effect"
 import { Busy, Unknown } from "../../../RaftError.ts"
-import { messageOf } from "../../primitives/defects.ts"
-import type { Change } from "../../service/watch/changeStream.ts"
+import { messageOf } from "../../reporting/defects.ts"
+import type { Change } from "../../service/definition/changeStream.ts"
 import type { Call, Change as EncodedChange, Outcome } from "../protocol/clientMessages.ts"
 import type { Operation } from "../protocol/payloadCodecs.ts"
 

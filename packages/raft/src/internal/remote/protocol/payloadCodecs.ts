@@ -1,14 +1,14 @@
 /** JSON codecs for the payloads, replies and errors of a service, as exchanged with remote clients. */
 import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
-import * as LosslessCodec from "../../service/codec/losslessCodec.ts"
-import * as NumericKeys from "../../service/codec/numericKeys.ts"
-import * as PayloadEncoder from "../../service/codec/payloadEncoder.ts"
-import * as StrictDecoder from "../../service/codec/strictDecoder.ts"
-import type { Codec } from "../../service/codec/uncheckedCodec.ts"
-import { type Callable, callable } from "../../service/commandVersions.ts"
-import * as QueryErrors from "../../service/queryErrors.ts"
-import type { Described } from "../../service/registry.ts"
+import * as LosslessCodec from "../../schema/codec/lossless/losslessCodec.ts"
+import * as NumericKeys from "../../schema/codec/lossless/numericKeys.ts"
+import * as StrictDecoder from "../../schema/codec/parsers/strictDecoder.ts"
+import type { Codec } from "../../schema/codec/parsers/uncheckedCodec.ts"
+import * as PayloadEncoder from "../../schema/codec/payloads/payloadEncoder.ts"
+import { type Callable, callable } from "../../service/definition/commandVersions.ts"
+import * as QueryErrors from "../../service/definition/queryErrors.ts"
+import type { Described } from "../../service/definition/registry.ts"
 import type { Reply } from "./clientMessages.ts"
 
 /** The codecs of one command or query. Each function throws if the value does not match the schema. */

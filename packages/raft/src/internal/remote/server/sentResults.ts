@@ -4,7 +4,7 @@
  * A time-dependent query returns a different result on every request. If each result were an update, the client would
  * poll in a tight loop. Therefore a client that has a result for the current state revision gets no update.
  */
-import type { QueryRequest } from "../../service/localQueries.ts"
+import type { QueryRequest } from "../../service/definition/localQueries.ts"
 import { keyOf } from "../../service/watch/queryKey.ts"
 
 interface Sent {

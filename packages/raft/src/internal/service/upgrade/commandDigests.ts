@@ -9,7 +9,7 @@
  */
 import { crc32 } from "../../../shared/Checksum.ts"
 import * as Text from "../../../shared/Text.ts"
-import { isObject } from "../codec/schema/shape.ts"
+import { isObject } from "../../schema/ast/shape.ts"
 import { type Field, type Presence, type Requirement, requirementOf, type Steps } from "./requiredFields.ts"
 
 /** A node's commands, with their payload fields. */

@@ -1,7 +1,7 @@
 /** Explains why the cluster has not enabled a typed service, based on the commands that a member advertises. */
 import type { OtherMember } from "../../../StateMachine.ts"
-import { commandsAttribute, digestsAttribute } from "../../primitives/peerAttributes.ts"
-import type { Described } from "../registry.ts"
+import { commandsAttribute, digestsAttribute } from "../../capabilities/peerAttributes.ts"
+import type { Described } from "../definition/registry.ts"
 import { advertisedNames } from "./commandCompatibility.ts"
 
 /** Why a service must wait for a member. */

@@ -1,8 +1,8 @@
 /** The admission check beside members that list another service first, and so advertise commands under other names. */
 import type { CommandCheck, OtherMember } from "../../../StateMachine.ts"
+import { capabilitiesOf } from "../../capabilities/peerAttributes.ts"
+import { firstIn } from "../../capabilities/serviceCapabilities.ts"
 import * as CommandNames from "../../commands/services/commandNames.ts"
-import { capabilitiesOf } from "../../primitives/peerAttributes.ts"
-import { firstIn } from "../../primitives/serviceCapabilities.ts"
 import * as CommandCompatibility from "./commandCompatibility.ts"
 
 export const checkFor = (

@@ -7,7 +7,7 @@
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { isObject } from "../codec/schema/shape.ts"
+import { isObject } from "../../schema/ast/shape.ts"
 import { unlimited } from "./boundedFields.ts"
 
 /**

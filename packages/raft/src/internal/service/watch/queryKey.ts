@@ -5,9 +5,9 @@
 import * as BigDecimal from "effect/BigDecimal"
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
-import { isPlainValue, isUrl } from "../codec/plainData.ts"
-import { isObject } from "../codec/schema/shape.ts"
-import type { QueryRequest } from "../localQueries.ts"
+import { isObject } from "../../schema/ast/shape.ts"
+import { isPlainValue, isUrl } from "../../schema/values/plainData.ts"
+import type { QueryRequest } from "../definition/localQueries.ts"
 
 /** The maximum number of values in a payload with a shared key. The limit also ends the traversal of a cycle. */
 const maxValues = 10_000

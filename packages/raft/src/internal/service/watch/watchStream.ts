@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Millis from "../../../shared/Millis.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
-import type { QueryRequest } from "../localQueries.ts"
+import type { QueryRequest } from "../definition/localQueries.ts"
 import { isSameResult } from "./sameResult.ts"
 import * as WatchScheduler from "./watchScheduler.ts"
 

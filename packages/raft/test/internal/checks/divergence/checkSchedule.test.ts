@@ -6,7 +6,7 @@ import { TestClock } from "effect/testing"
 import { CheckSchedule } from "../../../../src/internal/checks/divergence/checkSchedule.ts"
 import { DivergenceCheck, type Options } from "../../../../src/internal/checks/divergence/divergenceCheck.ts"
 import { type Message, messages } from "../../../../src/internal/checks/divergence/hashMessages.ts"
-import { EngineClock } from "../../../../src/internal/primitives/engineClock.ts"
+import { EngineClock } from "../../../../src/internal/clocks/engineClock.ts"
 import { membership } from "../../../fixtures/Nodes.ts"
 
 const start = Effect.fnUntraced(function*(options: Partial<Options>) {

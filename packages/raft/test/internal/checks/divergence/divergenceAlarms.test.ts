@@ -4,7 +4,7 @@ import { TestClock } from "effect/testing"
 import { maxInterval } from "../../../../src/internal/checks/divergence/checkSchedule.ts"
 import { DivergenceCheck } from "../../../../src/internal/checks/divergence/divergenceCheck.ts"
 import { messages } from "../../../../src/internal/checks/divergence/hashMessages.ts"
-import { EngineClock } from "../../../../src/internal/primitives/engineClock.ts"
+import { EngineClock } from "../../../../src/internal/clocks/engineClock.ts"
 import type { Notes } from "../../../../src/Transport.ts"
 import { membership } from "../../../fixtures/Nodes.ts"
 

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Duration, Effect } from "effect"
 import type { KeptState } from "effect-raft/StateMachine"
 import { hashState } from "../../../../src/internal/checks/divergence/hashState.ts"
-import { WorkMeter } from "../../../../src/internal/primitives/timeBudget.ts"
+import { WorkMeter } from "../../../../src/internal/clocks/timeBudget.ts"
 
 it.effect.each([{ isAwaited: false, rest: 120 }, { isAwaited: true, rest: 0 }])(
   "a hash covers each chunk, and 30 ms of work rest for $rest ms if isAwaited is $isAwaited",

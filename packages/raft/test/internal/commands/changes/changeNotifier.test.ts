@@ -3,7 +3,7 @@ import { Effect, Exit, Fiber } from "effect"
 import { Fatal } from "effect-raft/RaftError"
 import { ChangeNotifier } from "../../../../src/internal/commands/changes/changeNotifier.ts"
 import { PackedCommands } from "../../../../src/internal/machine/packedCommands.ts"
-import * as ChangeStream from "../../../../src/internal/service/watch/changeStream.ts"
+import * as ChangeStream from "../../../../src/internal/service/definition/changeStream.ts"
 import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
 
 it.effect("fibers waiting for a capability fail when the node stops", () =>

@@ -2,10 +2,10 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import * as StateMachine from "effect-raft/StateMachine"
+import { EngineClock } from "../../../../src/internal/clocks/engineClock.ts"
 import { type EntryMetadata, join, rowOf } from "../../../../src/internal/commands/entryFormat.ts"
 import { SessionStateMachine } from "../../../../src/internal/commands/sessions/sessionStateMachine.ts"
 import { SessionTable } from "../../../../src/internal/commands/sessions/sessionTable.ts"
-import { EngineClock } from "../../../../src/internal/primitives/engineClock.ts"
 import { noForwarding } from "../../../fixtures/NoForwarding.ts"
 
 /** A state with an overdue timed change that takes effect once all members support it. */

@@ -10,7 +10,7 @@ import { maxSessions } from "../../../../src/internal/commands/sessions/sessionT
 import { type Endpoints, failureOf } from "../../../../src/internal/remote/client/failover.ts"
 import * as Client from "../../../../src/internal/remote/client/remoteClient.ts"
 import { speaks } from "../../../../src/internal/remote/protocol/clientMessages.ts"
-import * as Registry from "../../../../src/internal/service/registry.ts"
+import * as Registry from "../../../../src/internal/service/definition/registry.ts"
 import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {

@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { EngineClock } from "../../../../src/internal/clocks/engineClock.ts"
 import * as Timer from "../../../../src/internal/driver/timer.ts"
 import * as ProcessPauses from "../../../../src/internal/observability/warnings/processPauses.ts"
-import { EngineClock } from "../../../../src/internal/primitives/engineClock.ts"
 import { logged } from "../../../clusters/TypedNodes.ts"
 import { leading } from "../../../fixtures/Nodes.ts"
 

@@ -5,7 +5,7 @@ import { Busy } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import * as ReplyDecoder from "../../../../src/internal/remote/client/replyDecoder.ts"
 import * as Operations from "../../../../src/internal/remote/protocol/payloadCodecs.ts"
-import * as Registry from "../../../../src/internal/service/registry.ts"
+import * as Registry from "../../../../src/internal/service/definition/registry.ts"
 
 class Calendar extends Replicated.Service<Calendar>()("app/Calendar", {
   state: Schema.Date,

@@ -6,7 +6,7 @@ import { Locks, type Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { failureOf } from "../../../../src/internal/remote/client/failover.ts"
 import * as Client from "../../../../src/internal/remote/client/remoteClient.ts"
-import * as Registry from "../../../../src/internal/service/registry.ts"
+import * as Registry from "../../../../src/internal/service/definition/registry.ts"
 import * as ClientStreams from "../../../../src/internal/service/watch/clientStreams.ts"
 
 const query = Replicated.query({ success: Schema.Finite })

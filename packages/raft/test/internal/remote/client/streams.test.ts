@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import { type Endpoints, failureOf } from "../../../../src/internal/remote/client/failover.ts"
 import * as Client from "../../../../src/internal/remote/client/remoteClient.ts"
 import { readRequest, readResponse, write } from "../../../../src/internal/remote/protocol/clientMessages.ts"
-import * as Registry from "../../../../src/internal/service/registry.ts"
+import * as Registry from "../../../../src/internal/service/definition/registry.ts"
 import * as ClientStreams from "../../../../src/internal/service/watch/clientStreams.ts"
 import { settle } from "../../../fixtures/VirtualTime.ts"
 

@@ -9,8 +9,8 @@ import * as Operations from "../../../../src/internal/remote/protocol/payloadCod
 import * as LongPollHandler from "../../../../src/internal/remote/server/longPollHandler.ts"
 import { fittingUpdates } from "../../../../src/internal/remote/server/responseLimits.ts"
 import { SentResults } from "../../../../src/internal/remote/server/sentResults.ts"
-import { type Rerun, RerunBatch } from "../../../../src/internal/service/localQueries.ts"
-import * as Registry from "../../../../src/internal/service/registry.ts"
+import { type Rerun, RerunBatch } from "../../../../src/internal/service/definition/localQueries.ts"
+import * as Registry from "../../../../src/internal/service/definition/registry.ts"
 import { WatchScheduler } from "../../../../src/internal/service/watch/watchScheduler.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {

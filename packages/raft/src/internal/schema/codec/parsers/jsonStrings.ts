@@ -1,0 +1,26 @@
+/** Makes `Schema.fromJsonString` parse with `Json.parse`, because V8's `JSON.parse` can misread an escaped key. */
+import * as Effect from "effect/Effect"
+import type * as SchemaAST from "effect/SchemaAST"
+import * as SchemaGetter from "effect/SchemaGetter"
+import * as SchemaIssue from "effect/SchemaIssue"
+import * as Json from "../../../../shared/Json.ts"
+import { someLinked } from "../../ast/schemaAst.ts"
+
+/** Effect describes an encoder's output under this key, which is not part of its public API. */
+const content = Symbol.for("~effect/Schema/content")
+
+/** Whether a link decodes a JSON string. A link with a reviver or replacer does not count: its options are hidden. */
+export const parsesJson = ({ transformation }: SchemaAST.Link): boolean => {
+  const { mediaType, preserveSchema } = Object(Reflect.get(transformation.encode, content))
+  return mediaType === "application/json" && preserveSchema === true
+}
+
+export const hasJsonString = (ast: SchemaAST.AST): boolean =>
+  someLinked(ast, ({ encoding }) => encoding?.some(parsesJson) === true)
+
+export const parseJson = SchemaGetter.transformEffect((text: string) =>
+  Effect.try({
+    try: (): unknown => Json.parse(text),
+    catch: () => new SchemaIssue.InvalidValue({ message: "Expected a valid JSON string" })
+  })
+)

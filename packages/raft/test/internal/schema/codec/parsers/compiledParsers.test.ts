@@ -1,0 +1,83 @@
+import { assert, describe, it } from "@effect/vitest"
+import { DateTime, Effect, HashMap, Option, Schema } from "effect"
+import * as CompiledParsers from "../../../../../src/internal/schema/codec/parsers/compiledParsers.ts"
+
+/** Matches the stack frame of JIT-compiled code. */
+const generated = /eval at .*SchemaJITCompiler/
+
+/** A schema, and whether its last check ran in compiled code. */
+const watched = () => {
+  const seen: Array<string> = []
+  const schema = Schema.String.check(Schema.makeFilter(() => {
+    seen.push(new Error().stack ?? "")
+    return true
+  }))
+  return { schema: Schema.Struct({ text: schema }), isCompiled: () => generated.test(seen.at(-1) ?? "") }
+}
+
+/** Waits until every earlier import of the compiler has resolved. */
+const compiled = Effect.promise(async () => {
+  await import("effect/schema/SchemaJITCompiler")
+  await new Promise((resolve) => setImmediate(resolve))
+})
+
+const Payload = Schema.toCodecJson(Schema.Struct({
+  name: Schema.String.check(Schema.isNonEmpty()),
+  amount: Schema.Int,
+  note: Schema.optionalKey(Schema.String),
+  kind: Schema.Union([Schema.Literal("a"), Schema.Struct({ deep: Schema.Array(Schema.Boolean) })]),
+  at: Schema.DateTimeUtc,
+  bytes: Schema.Uint8Array,
+  marks: Schema.HashMap(Schema.String, Schema.Option(Schema.BigInt))
+}))
+
+const payload: typeof Payload.Type = {
+  name: "höher",
+  amount: 1,
+  kind: { deep: [true] },
+  at: DateTime.makeUnsafe(0),
+  bytes: Uint8Array.of(1, 2),
+  marks: HashMap.make(["a", Option.some(1n)])
+}
+
+/** The result of a function, or the message of its error. */
+const resultOf = (parse: (input: unknown) => unknown, input: unknown): unknown => {
+  try {
+    return parse(input)
+  } catch (error) {
+    return String(error)
+  }
+}
+
+describe("schema decoders and encoders", () => {
+  it.effect("are compiled once the compiler is loaded, even if they were created before", () =>
+    Effect.gen(function*() {
+      const { isCompiled, schema } = watched()
+      const [decode, encode] = [CompiledParsers.decoder(schema), CompiledParsers.encoder(schema)]
+      assert.deepStrictEqual(decode({ text: "early" }), { text: "early" })
+      yield* compiled
+
+      assert.deepStrictEqual(decode({ text: "a" }), { text: "a" })
+      assert.isTrue(isCompiled())
+      assert.deepStrictEqual(encode({ text: "a" }), { text: "a" })
+      assert.isTrue(isCompiled())
+    }))
+
+  it.effect("give the same results and errors as Effect's own, compiled or not", () =>
+    Effect.gen(function*() {
+      const json: unknown = Schema.encodeUnknownSync(Payload)(payload)
+      const inputs = [json, payload, null, "text", {}, { ...payload, amount: 1.5 }, { ...payload, name: "", more: 1 }]
+        .concat(
+          ["name", "amount", "kind", "at", "bytes", "marks"].map((name) => Object.assign({}, json, { [name]: 0 }))
+        )
+      const decoded = inputs.map((input) => resultOf(Schema.decodeUnknownSync(Payload), input))
+      const encoded = inputs.map((input) => resultOf(Schema.encodeUnknownSync(Payload), input))
+      const [decode, encode] = [CompiledParsers.decoder(Payload), CompiledParsers.encoder(Payload)]
+      for (const wait of [Effect.void, compiled]) {
+        yield* wait
+        assert.deepStrictEqual(inputs.map((input) => resultOf(decode, input)), decoded)
+        assert.deepStrictEqual(inputs.map((input) => resultOf(encode, input)), encoded)
+      }
+      assert.throws(() => decode(null), Schema.SchemaError)
+    }))
+})

@@ -1,0 +1,91 @@
+/** A loss that older versions accept is still accepted, but is logged. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, it } from "@effect/vitest"
+import { Effect, HashMap, Logger, Option, Schema, SchemaTransformation, Stream } from "effect"
+import { Replicated } from "effect-raft"
+import * as Text from "effect-raft/shared/Text"
+import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
+
+type Codec = Schema.Codec<unknown, unknown>
+
+const logOf = <E, R>(effect: Effect.Effect<unknown, E, R>) => {
+  const lines: Array<string> = []
+  const logger = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
+  return Effect.as(Effect.provide(effect, logger), lines)
+}
+
+const machineOf = (state: Codec, initial: unknown) =>
+  Replicated.Service()("app/Cell", { state, commands: {}, queries: {} }).toLayer(initial, {}).machine
+
+class Base extends Schema.Class<Base>("Base")({ a: Schema.Int }) {}
+class Extended extends Base.extend<Extended>("Extended")({ b: Schema.Int }) {}
+
+it.effect("warns about a subclass field or a record key that an initial state loses", () =>
+  Effect.gen(function*() {
+    const Keyed = Schema.Record(Schema.TemplateLiteral(["k", Schema.Int]), Schema.Int)
+    assert.include(String(yield* logOf(machineOf(Base, new Extended({ a: 1, b: 2 })))), "would lose the field b")
+    assert.include(String(yield* logOf(machineOf(Keyed, { "k1.5": 1 }))), "would lose k1.5")
+    assert.isEmpty(yield* logOf(machineOf(Base, new Base({ a: 1 }))))
+  }))
+
+it.effect("warns about an initial state that is rejected until normalization is enabled", () =>
+  Effect.gen(function*() {
+    class Failed extends Schema.TaggedError<Failed>()("Failed", { message: Schema.optional(Schema.String) }) {}
+    const state = Schema.Struct({ all: Schema.Array(Schema.Int), last: Failed })
+    assert.include(String(yield* logOf(machineOf(state, { all: [], last: new Failed({}) }))), "without normalization")
+  }))
+
+it.effect("warns about keys of a snapshot that decode to the same key", () =>
+  Effect.gen(function*() {
+    const { restore } = yield* machineOf(Schema.HashMap(Schema.Trim, Schema.Int), HashMap.empty())
+    const restoring = (json: string) => logOf(restore(Stream.make(Text.encode(json))))
+    assert.isEmpty(yield* restoring(`[["a",1],["b",2]]`))
+    assert.include(String(yield* restoring(`[["a",1],["a ",2]]`)), "the same key")
+  }))
+
+const Price = Schema.Int.pipe(Schema.decodeTo(
+  Schema.Finite,
+  SchemaTransformation.transform({ decode: (cents) => cents / 100, encode: (price) => Math.floor(100 * price) })
+))
+
+const payloads: ReadonlyArray<readonly [Codec, (price: number) => unknown]> = [
+  [Price, (price) => price],
+  [Schema.Option(Price), Option.some],
+  [Schema.ReadonlyMap(Schema.String, Price), (price) => new Map([["tea", price]])],
+  [Schema.Array(Schema.Struct({ price: Price })), (price) => [{ undeclared: 1, price }]]
+]
+
+it.effect.each(payloads.map(([value, make]) => ({ value, make })))(
+  "warns once about a payload that its schema changes: %#",
+  ({ make, value }) => {
+    class Shop extends Replicated.Service<Shop>()("app/Shop", {
+      state: Schema.Int,
+      commands: { Sell: Replicated.command({ payload: { value } }) },
+      queries: {}
+    }) {}
+    return TestCluster.scenario(
+      Shop.toLayer(0, { Sell: (count) => [count + 1, undefined] }),
+      (cluster) =>
+        cluster.leader.run(Effect.gen(function*() {
+          const sell = (price: number) => logOf(Shop.use((shop) => shop.Sell({ value: make(price) })))
+          assert.isEmpty(yield* sell(0.5))
+          assert.include(String(yield* sell(0.58)), "the schema of app/Shop.Sell changes payload.value")
+          assert.isEmpty(yield* sell(0.58))
+        }))
+    )
+  }
+)
+
+it("fingerprints schemas that all refer to each other, in bounded time and space", () => {
+  const fingerprintOf = (prefix: string) => {
+    const fieldOf = (_: unknown, index: number) =>
+      [prefix + index, Schema.optionalKey(Schema.suspend((): Codec => all[index] ?? Schema.Null))] as const
+    const structOf = () => Schema.Struct(Object.fromEntries(Array.from({ length: 10 }, fieldOf)))
+    const all: ReadonlyArray<Codec> = Array.from({ length: 10 }, structOf)
+    return Codecs.make({ state: structOf(), commands: {} }).stateFingerprint
+  }
+  const fingerprint = fingerprintOf("a")
+  assert.isBelow(fingerprint.length, 100_000)
+  assert.strictEqual(fingerprintOf("a"), fingerprint)
+  assert.notStrictEqual(fingerprintOf("b"), fingerprint)
+})
