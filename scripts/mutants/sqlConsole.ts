@@ -16,6 +16,6 @@ export const sqlConsole: ReadonlyArray<Row> = [
     find: "if (running.isProposed) return \"proposed\"",
     replace: "",
     removes: "reports a write as cancelled only if it was not proposed",
-    test: "packages/sql/test/internal/member/operator/runningStatements.test.ts"
+    test: "packages/sql/test/internal/member/observability/runningStatements.test.ts"
   }
 ]

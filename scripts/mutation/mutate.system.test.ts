@@ -56,10 +56,10 @@ it("tests that import a module or are named after it run first", () => {
       "packages/raft/test/internal/commands/forwarding/forwardSender.search.test.ts"
     ]
   )
-  assert.notInclude(filesOf("near", module), "packages/raft/test/internal/commands/forwarding/commandRouter.test.ts")
+  assert.notInclude(filesOf("near", module), "packages/raft/test/internal/commands/commandRouter.test.ts")
   assert.include(
     filesOf("near", module.replace("forwardReceiver", "commandRouter")),
-    "packages/raft/test/internal/commands/forwarding/commandRouter.test.ts"
+    "packages/raft/test/internal/commands/commandRouter.test.ts"
   )
 })
 

@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { CommandUnsupported } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
 import * as TestNodes from "../../raft/test/clusters/TestNodes.ts"
-import * as HealthSummary from "../src/internal/dashboard/healthSummary.ts"
+import * as HealthSummary from "../src/internal/diagnostics/healthSummary.ts"
 import * as Status from "../src/internal/diagnostics/status.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 

@@ -8,7 +8,7 @@
 import { Unknown } from "effect-raft/RaftError"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import { elapsedBetween, type ElapsedTime, readClocks } from "./cluster/elapsedTime.ts"
+import { elapsedBetween, type ElapsedTime, readClocks } from "./elapsedTime.ts"
 
 /** A response, and the time at which its request was sent. */
 export interface Grant<A> {

@@ -1,6 +1,6 @@
 /** @deprecated This module is internal. */
-export * from "../internal/invariants/membershipInvariants.ts"
+export * from "../internal/engineCluster/invariants/membershipInvariants.ts"
 export {
   /** @deprecated Use `checkUnknownDisks`. */
   checkUnknownDisks as checkStrangers
-} from "../internal/invariants/membershipInvariants.ts"
+} from "../internal/engineCluster/invariants/membershipInvariants.ts"

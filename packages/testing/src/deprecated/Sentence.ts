@@ -1,2 +1,2 @@
 /** @deprecated This module is internal. */
-export * from "../internal/invariants/assertInvariant.ts"
+export * from "../internal/engineCluster/invariants/assertInvariant.ts"

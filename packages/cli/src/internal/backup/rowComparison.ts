@@ -13,7 +13,7 @@ import type { Cluster } from "../connection/connect.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import { judge, type MemberHash, scanTimeout, seeAlarms } from "../console/compare.ts"
 import * as DataMembers from "../console/dataMembers.ts"
-import { sqlPart } from "../sql/recoveryReach.ts"
+import { sqlPart } from "../diagnostics/recoveryReach.ts"
 
 export type Comparison =
   /** No comparison is needed. For example, only one member has the database, or the user passed `--skip-compare`. */

@@ -9,10 +9,10 @@ import * as Connect from "../connection/connect.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as HelpText from "../flags/helpText.ts"
-import * as CatchUp from "../membership/catchUp.ts"
 import * as Output from "../terminal/output.ts"
 import * as SnapshotText from "../terminal/snapshotText.ts"
 import * as BlockedMembers from "./blockedMembers.ts"
+import * as CatchUp from "./catchUp.ts"
 
 /** The limits for `isKeepingUp`: the number of missing entries, and the time since the member's last response. */
 const normalLag = { entries: 1000, millis: 250 }

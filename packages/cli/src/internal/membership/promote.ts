@@ -3,10 +3,10 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
+import * as CatchUp from "../diagnostics/catchUp.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as Output from "../terminal/output.ts"
 import * as ApplyChange from "./applyChange.ts"
-import * as CatchUp from "./catchUp.ts"
 import * as NewVoterCheck from "./newVoterCheck.ts"
 
 export const command = Command.make(

@@ -2,7 +2,7 @@
 import * as Inspection from "@effect-raft/storage/Inspection"
 import { LogPosition, Membership } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
-import type { Examined } from "../sql/examine.ts"
+import type { Examined } from "./examine.ts"
 import { endOfLog } from "./recoverySources.ts"
 
 /** A snapshot or database that includes entries after the end of the log. */

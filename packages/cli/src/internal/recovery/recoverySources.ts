@@ -1,9 +1,9 @@
 /** Lists one node's recovery sources: the data from which a cluster can be recovered. */
 import type { Report } from "@effect-raft/storage/Inspection"
 import { Membership } from "effect-raft/engine"
-import type { Examined } from "../sql/examine.ts"
 import { commandLine } from "../terminal/shellQuote.ts"
 import * as Table from "../terminal/table.ts"
+import type { Examined } from "./examine.ts"
 
 export interface Source {
   readonly name: string

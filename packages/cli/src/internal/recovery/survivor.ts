@@ -3,10 +3,10 @@ import * as Inspection from "@effect-raft/storage/Inspection"
 import * as Survival from "@effect-raft/storage/Survival"
 import { type LastResort, LogPosition, Membership } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
-import * as Examine from "../sql/examine.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as DivergenceWarning from "./divergenceWarning.ts"
+import * as Examine from "./examine.ts"
 
 /**
  * Like `Survival.summarize`, but also reads the node's SQL databases. If a database is ahead of the log, the node will

@@ -1,7 +1,7 @@
 /** The jobs of `SqlQueue`, in every table that has its schema. */
 import * as Effect from "effect/Effect"
 import * as DataMembers from "../console/dataMembers.ts"
-import { sqlPart } from "../sql/recoveryReach.ts"
+import { sqlPart } from "../diagnostics/recoveryReach.ts"
 import { empty, messageOf, Skipped, type Source, type Target } from "./source.ts"
 
 const kind = "queue"

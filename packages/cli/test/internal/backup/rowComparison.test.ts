@@ -6,7 +6,7 @@ import { vi } from "vitest"
 import { objectionTo, run } from "../../../src/internal/backup/rowComparison.ts"
 import type { Cluster } from "../../../src/internal/connection/connect.ts"
 import * as PollNodes from "../../../src/internal/connection/pollNodes.ts"
-import { sqlPart } from "../../../src/internal/sql/recoveryReach.ts"
+import { sqlPart } from "../../../src/internal/diagnostics/recoveryReach.ts"
 
 it.effect("a stuck member keeps the older backups", () =>
   Effect.gen(function*() {

@@ -9,10 +9,10 @@ import * as RemoteBackup from "../../../src/internal/backup/remoteBackup.ts"
 import * as PollNodes from "../../../src/internal/connection/pollNodes.ts"
 import * as AlarmTable from "../../../src/internal/diagnostics/alarmTable.ts"
 import * as BlockedMembers from "../../../src/internal/diagnostics/blockedMembers.ts"
+import * as CatchUp from "../../../src/internal/diagnostics/catchUp.ts"
 import * as Explain from "../../../src/internal/diagnostics/explain.ts"
 import * as History from "../../../src/internal/diagnostics/history.ts"
 import * as StatusReport from "../../../src/internal/diagnostics/statusReport.ts"
-import * as CatchUp from "../../../src/internal/membership/catchUp.ts"
 import * as FakeNode from "../../FakeNode.ts"
 
 const absent = (node: string) => new Unreachable({ node, reason: "Absent", detail: "nobody listens" })

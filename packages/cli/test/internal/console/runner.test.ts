@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { rejected } from "../../../../sql/src/internal/client/connection/errors.ts"
+import { rejected } from "../../../../sql/src/internal/client/errors/errors.ts"
 import { requestTooLarge } from "../../../../sql/src/internal/statements/protocol/messages.ts"
 import { timedOut } from "../../../../sql/src/internal/statements/statementTimeout.ts"
 import { describe } from "../../../src/internal/console/runner.ts"

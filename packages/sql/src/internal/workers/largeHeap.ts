@@ -7,7 +7,7 @@
  */
 import { getHeapStatistics } from "node:v8"
 import { defaultLimit } from "../sqlite/database/replyBudget.ts"
-import { memoryLimit } from "../sqlite/files/memoryLimit.ts"
+import { memoryLimit } from "../sqlite/integrity/memoryLimit.ts"
 
 export interface LargeHeap {
   /** The ID of the `apply` call, after which the process exits. If undefined, the process keeps running. */

@@ -3,7 +3,7 @@ import * as Environment from "effect-raft/Environment"
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import { availableParallelism } from "node:os"
-import { memoryLimit } from "../sqlite/files/memoryLimit.ts"
+import { memoryLimit } from "../sqlite/integrity/memoryLimit.ts"
 
 const memoryPerReader = 256 * 2 ** 20
 

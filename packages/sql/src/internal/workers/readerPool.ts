@@ -3,14 +3,14 @@
  *
  * Cancelling a query kills its process, and a view (an open read transaction) cannot move to another process. Views
  * therefore use separate readers, and share a reader only when there are more views than readers. One further reader
- * decides which queries may run inline: see `sqlite/inline/admission.ts`.
+ * decides which queries may run inline: see `sqlite/readers/admission.ts`.
  */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
-import { rejectedChunk } from "../sqlite/database/connection/rowChunks.ts"
-import { failed, type Verdict } from "../sqlite/inline/admission.ts"
+import { rejectedChunk } from "../sqlite/compiled/rowChunks.ts"
+import { failed, type Verdict } from "../sqlite/readers/admission.ts"
 import type { View } from "../statements/backend.ts"
 import type { Outcome, Rejection, Request } from "../statements/protocol/statement.ts"
 import { catchStopped, timeoutIn } from "../statements/statementTimeout.ts"

@@ -2,7 +2,7 @@
  * Sends a large result from a worker in batches of rows. The node decodes one batch per event loop iteration, whereas
  * decoding 200,000 rows in one message would block it for over 100 ms.
  */
-import { take } from "../sqlite/database/connection/rowChunks.ts"
+import { take } from "../sqlite/compiled/rowChunks.ts"
 import type { ResultSet, Row } from "../statements/protocol/statement.ts"
 
 /** Some rows of a result. `rowsOf` is the call's ID. The call's response directly follows the last batch. */

@@ -1,7 +1,7 @@
 /** The read connections of a reader process. */
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
-import { ReadConnections } from "../../../src/internal/sqlite/database/connection/readConnections.ts"
+import { ReadConnections } from "../../../src/internal/sqlite/readers/readConnections.ts"
 import { request } from "../../OneDatabase.ts"
 
 it("a chunk can be requested again until the next chunk is requested", () => {

@@ -6,7 +6,7 @@ import { existsSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { Database } from "../../../src/internal/sqlite/database/database.ts"
-import { MemoryStore } from "../../../src/internal/sqlite/database/memoryStore.ts"
+import { MemoryStore } from "../../../src/internal/sqlite/stores/memoryStore.ts"
 import { encode, encodeV2 } from "../../../src/internal/statements/protocol/commandCodec.ts"
 import { pack } from "../../../src/internal/statements/protocol/packedCommands.ts"
 import { command, request } from "../../OneDatabase.ts"
@@ -231,7 +231,7 @@ it.live("a rebuild from the log skips an entry again if the log itself breaks th
     const nodes = yield* cluster(["n1"])
     const first = yield* nodes.start("n1")
     yield* first.sql`CREATE TABLE t AS SELECT 1 AS n`
-    // Older versions accepted this default. See `sqlite/files/inexactDefault.ts`.
+    // Older versions accepted this default. See `sqlite/integrity/inexactDefault.ts`.
     const steps = [request("ALTER TABLE t ADD c REAL DEFAULT 9007199254740993")]
     yield* first.raft.propose(encodeV2({ steps, base: 0, ignoresForeignKeys: false }))
     yield* first.sql.unsafe("CREATE INDEX i ON t (c); UPDATE t SET n = 2")

@@ -4,12 +4,12 @@
 import type { Input, LogPosition, Output } from "effect-raft/engine"
 import { Engine } from "effect-raft/engine"
 import * as ClusterInvariants from "../../ClusterInvariants.ts"
-import { hold } from "../invariants/assertInvariant.ts"
-import * as MembershipInvariants from "../invariants/membershipInvariants.ts"
 import { type Cluster, introduce, link } from "./cluster.ts"
 import * as Disk from "./disk.ts"
 import * as EngineNode from "./engineNode.ts"
 import * as Handshakes from "./handshakes.ts"
+import { hold } from "./invariants/assertInvariant.ts"
+import * as MembershipInvariants from "./invariants/membershipInvariants.ts"
 import * as StateMachine from "./stateMachine.ts"
 
 type Flight = EngineNode.Flight

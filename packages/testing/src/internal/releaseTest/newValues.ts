@@ -10,11 +10,11 @@ import { schemasIn } from "effect-raft/shared/JsonCodec"
 import { CommandUnsupported } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import type * as SchemaAST from "effect/SchemaAST"
-import { type Boundaries, boundariesOf, boundaryValues } from "./boundaryValues.ts"
 import { remedyFor } from "./commandVersions.ts"
-import { fieldsIn, omitFields } from "./jsonVariants.ts"
 import { type Payloads, type Step, Writer } from "./randomCommands.ts"
 import type { Versions } from "./upgrade.ts"
+import { type Boundaries, boundariesOf, boundaryValues } from "./values/boundaryValues.ts"
+import { fieldsIn, omitFields } from "./values/jsonVariants.ts"
 
 /** The number of random payloads for a command: 20 for each member of a union or enum, from 100 to 10,000. */
 const countFor = (root: SchemaAST.AST): number => {

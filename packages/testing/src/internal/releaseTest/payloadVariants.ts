@@ -1,9 +1,9 @@
 /** Fills sample payloads with values from a pool, as far as their schema allows. */
 import type * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
-import { limitsOf } from "./boundaryValues.ts"
-import { fieldsIn, isObject } from "./jsonVariants.ts"
 import { type Leaf, mapLeaves, type Source } from "./valuePool.ts"
+import { limitsOf } from "./values/boundaryValues.ts"
+import { fieldsIn, isObject } from "./values/jsonVariants.ts"
 import { pick } from "./values/randomChoice.ts"
 import { similarTo } from "./values/similarValues.ts"
 

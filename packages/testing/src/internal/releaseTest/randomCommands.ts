@@ -12,8 +12,8 @@ import * as Effect from "effect/Effect"
 import type * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { isPrevious, tagOf } from "./commandVersions.ts"
-import { replaceLeaves } from "./jsonVariants.ts"
 import { freshValues, type MapGenerated, mapperOf } from "./values/generatedDefaults.ts"
+import { replaceLeaves } from "./values/jsonVariants.ts"
 import { pick } from "./values/randomChoice.ts"
 
 /** Payloads, keyed by the command's name in the log. A name without a version covers all versions. */

@@ -2,9 +2,9 @@
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Result from "effect/Result"
-import { simpler } from "./jsonVariants.ts"
 import type { Step } from "./randomCommands.ts"
 import { compare, type Failure, type Versions } from "./upgrade.ts"
+import { simpler } from "./values/jsonVariants.ts"
 
 export interface Found {
   readonly steps: ReadonlyArray<Step>

@@ -4,7 +4,7 @@
  * The values of one command stay together, because a payload often needs several of them, such as an ID and its token.
  */
 import type * as Random from "effect/Random"
-import { isObject } from "./jsonVariants.ts"
+import { isObject } from "./values/jsonVariants.ts"
 import { pick } from "./values/randomChoice.ts"
 import { isPadded } from "./values/similarValues.ts"
 

@@ -6,8 +6,8 @@ import { Unknown } from "effect-raft/RaftError"
 import { CommandFailed } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
 import { Admission } from "../../../../src/internal/commands/admission.ts"
+import { CommandRouter, type Options } from "../../../../src/internal/commands/commandRouter.ts"
 import { decode as decodeMetadata, join, rowOf, split } from "../../../../src/internal/commands/entryFormat.ts"
-import { CommandRouter, type Options } from "../../../../src/internal/commands/forwarding/commandRouter.ts"
 import {
   type Commands,
   decode,

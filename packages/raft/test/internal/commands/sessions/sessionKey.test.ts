@@ -1,8 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Random } from "effect"
 import { TestClock } from "effect/testing"
+import { nodeKeyPrefix } from "../../../../src/internal/commands/forwarding/sessions.ts"
 import * as SessionKey from "../../../../src/internal/commands/sessions/sessionKey.ts"
-import { nodeKeyPrefix } from "../../../../src/internal/commands/sessions/sessions.ts"
 import * as UniqueIds from "../../../../src/internal/primitives/uniqueIds.ts"
 
 it.effect("session keys differ even if all processes have the same random seed", () =>

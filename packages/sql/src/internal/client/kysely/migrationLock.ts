@@ -6,7 +6,7 @@
 import { drawTicket } from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"
 import { SqlClient } from "effect/sql"
-import * as Errors from "../connection/errors.ts"
+import * as Errors from "../errors/errors.ts"
 
 /** In milliseconds. */
 const [pollInterval, renewInterval] = [250, 1000] as const

@@ -5,7 +5,7 @@ import type { Backend } from "../../statements/backend.ts"
 import { tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import { spell, type TableKeys } from "../../statements/parsing/writtenRows.ts"
 import type { Request } from "../../statements/protocol/statement.ts"
-import * as Errors from "../connection/errors.ts"
+import * as Errors from "../errors/errors.ts"
 import type { Change } from "./write.ts"
 
 export interface Schema extends TableKeys {

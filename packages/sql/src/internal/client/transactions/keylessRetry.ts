@@ -9,7 +9,7 @@
 import { hasSideEffects, plainInsertTarget } from "../../statements/parsing/plainInsert.ts"
 import { tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import type { Rejection } from "../../statements/protocol/statement.ts"
-import { keyWithDefault } from "../connection/errors.ts"
+import { keyWithDefault } from "../errors/errors.ts"
 
 /** Whether a statement may have failed only because the pragma is emulated. */
 export const isEmulationLimit = ({ message }: Rejection): boolean =>

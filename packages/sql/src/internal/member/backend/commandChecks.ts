@@ -6,12 +6,12 @@
  * and return no rows. If the assertion fails, every member aborts the command with a conflict. `explain` converts that
  * conflict to the check's error. An assertion is atomic with its command, so a concurrent write cannot invalidate it.
  */
-import { foreignKeyFailed } from "../../client/connection/errors.ts"
-import { assignedTo, isKeysOff, isMisread, isOffFor, KeyPragmas } from "../../client/connection/keyPragmas.ts"
-import { pendingViolation, violationCheck } from "../../client/transactions/pendingViolations.ts"
+import { foreignKeyFailed } from "../../client/errors/errors.ts"
+import { assignedTo, isKeysOff, isMisread, isOffFor, KeyPragmas } from "../../client/requests/keyPragmas.ts"
+import { pendingViolation, violationCheck } from "../../client/requests/pendingViolations.ts"
 import { ownTable, reservedDenial } from "../../sqlite/determinism/authorizer.ts"
 import { internalSources, localReadDenial } from "../../sqlite/determinism/unreportedReads.ts"
-import { addsInexactColumn, inexactDefaultDenial } from "../../sqlite/files/inexactDefault.ts"
+import { addsInexactColumn, inexactDefaultDenial } from "../../sqlite/integrity/inexactDefault.ts"
 import { cascades } from "../../sqlite/semantics/foreignKeys.ts"
 import { counterDenial, counterIn, explainsWrite } from "../../sqlite/semantics/textRules.ts"
 import { hasSideEffects, hasWord, plainInsertTarget } from "../../statements/parsing/plainInsert.ts"

@@ -11,7 +11,7 @@ import * as Record from "effect/Record"
 import { sizeOfFile } from "../../sqlite/files/inspectFile.ts"
 import type { Backend } from "../../statements/backend.ts"
 import { toMillis } from "../../statements/statementTimeout.ts"
-import type { RunningStatements } from "../operator/runningStatements.ts"
+import type { RunningStatements } from "./runningStatements.ts"
 import { StatementStats } from "./statementStats.ts"
 
 export interface Options {

@@ -9,7 +9,7 @@ import { Conflict } from "../../statements/openTransaction.ts"
 import { outline, printable, redact } from "../../statements/parsing/redaction.ts"
 import type { Chunk, Outcome, Reply } from "../../statements/protocol/statement.ts"
 import { interrupted } from "../../statements/statementTimeout.ts"
-import type { Listener, Statement } from "../operator/runningStatements.ts"
+import type { Listener, Statement } from "./runningStatements.ts"
 import { type Kind, SlowLog, type SlowStatement } from "./slowLog.ts"
 
 /** How many conflicted transactions the member remembers in order to count their retries. */

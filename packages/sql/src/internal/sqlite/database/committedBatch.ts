@@ -3,7 +3,7 @@ import type { Command as CommittedCommand } from "effect-raft/StateMachine"
 import { decode } from "../../statements/protocol/commandCodec.ts"
 import { pack, type PackedCommands, unpack } from "../../statements/protocol/packedCommands.ts"
 import type { LogCommand, Reply } from "../../statements/protocol/statement.ts"
-import type { Sampled } from "./appliedIndex.ts"
+import type { Sampled } from "../connection/appliedIndex.ts"
 import type { Entry } from "./commandRunner.ts"
 
 /** A batch of committed commands. */
@@ -38,7 +38,7 @@ export interface Applied {
   readonly sampled: Sampled | undefined
   /** Present if query plans may have changed. */
   readonly hasChangedSchema?: true
-  /** Present if queries may have become more expensive. See `member/inline/inlineReads.ts`. */
+  /** Present if queries may have become more expensive. See `member/replica/inline/inlineReads.ts`. */
   readonly hasChangedCosts?: true
 }
 

@@ -5,7 +5,7 @@
  */
 import { getHeapStatistics } from "node:v8"
 import type { Reply } from "../../statements/protocol/statement.ts"
-import { memoryOfRows } from "./connection/rowChunks.ts"
+import { memoryOfRows } from "../compiled/rowChunks.ts"
 
 /** Replaces the reply of a successful command. The caller learns that the command committed and its result was lost. */
 const dropped = { alreadyApplied: true } as const

@@ -1,9 +1,9 @@
 /** Finds out whether a command that failed with `SQLITE_FULL` has used an `AUTOINCREMENT` key near the limit. */
 import { quote } from "../../statements/parsing/scanner.ts"
 import type { Step } from "../../statements/protocol/statement.ts"
+import type { SqliteConnection } from "../connection/sqliteConnection.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import { limitQueries, nearLimit } from "../semantics/autoincrement.ts"
-import type { SqliteConnection } from "./connection/sqliteConnection.ts"
 
 const marker = `${ownTable}_row_id_limit`
 

@@ -2,14 +2,14 @@
 import type { DatabaseSync } from "node:sqlite"
 import type { Attachment } from "../../statements/protocol/attachment.ts"
 import type { FormatVersion, Position } from "../../statements/protocol/statement.ts"
+import { allNames } from "../catalog.ts"
 import { CorruptPosition, type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
 import { isAdopted } from "../files/inspectFile.ts"
 import type { Category } from "../files/setAside.ts"
 import { type Frames, truncateWal } from "../files/wal.ts"
+import type { Inspection, Replacement, Store } from "../stores/store.ts"
 import * as Serialization from "../versions/serialization.ts"
-import { allNames } from "./catalog.ts"
 import { Executor } from "./executor.ts"
-import type { Inspection, Replacement, Store } from "./store.ts"
 
 /** The last applied command and the format version of a state. */
 export interface Described extends Position {

@@ -7,7 +7,7 @@
  */
 import { Buffer } from "node:buffer"
 import { DatabaseSync } from "node:sqlite"
-import { closing } from "./briefAccess.ts"
+import { closing } from "../briefAccess.ts"
 
 export const headerBytes = 100
 

@@ -4,7 +4,7 @@
  */
 import { Buffer } from "node:buffer"
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync } from "node:fs"
-import { withFile } from "./briefAccess.ts"
+import { withFile } from "../briefAccess.ts"
 import { frameHeaderBytes, walHeaderBytes } from "./truncation.ts"
 import type { Frames } from "./wal.ts"
 

@@ -6,7 +6,7 @@
  */
 import { foldCase, quote } from "../../statements/parsing/scanner.ts"
 import type { Value } from "../../statements/protocol/statement.ts"
-import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
+import type { SqliteConnection } from "../connection/sqliteConnection.ts"
 
 export interface KeyColumn {
   /** The column as an SQL expression, with the key's collation. */

@@ -6,7 +6,7 @@
  */
 import { quote } from "../../statements/parsing/scanner.ts"
 import type { Value } from "../../statements/protocol/statement.ts"
-import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
+import type { SqliteConnection } from "../connection/sqliteConnection.ts"
 
 type Rows = Iterable<Readonly<Record<string, Value>>>
 

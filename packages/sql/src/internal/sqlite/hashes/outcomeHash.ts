@@ -8,8 +8,8 @@
 import { hash } from "node:crypto"
 import { digest } from "../../statements/protocol/resultDigest.ts"
 import type { Outcome, Reply, Request } from "../../statements/protocol/statement.ts"
-import type { AppliedIndex } from "../database/appliedIndex.ts"
-import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
+import type { AppliedIndex } from "../connection/appliedIndex.ts"
+import type { SqliteConnection } from "../connection/sqliteConnection.ts"
 
 export class OutcomeHash {
   readonly #connection: SqliteConnection

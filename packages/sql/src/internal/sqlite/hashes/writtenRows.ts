@@ -7,7 +7,7 @@
 import { tokensOf } from "../../statements/parsing/scanner.ts"
 import { kindOf } from "../../statements/parsing/statementKind.ts"
 import type { Outcome } from "../../statements/protocol/statement.ts"
-import type { SqliteConnection } from "../database/connection/sqliteConnection.ts"
+import type { SqliteConnection } from "../connection/sqliteConnection.ts"
 import { isTableFromQuery } from "../semantics/dateExpressions.ts"
 import { tablesOf } from "./contentSample.ts"
 import type { RowHash } from "./rowHash.ts"

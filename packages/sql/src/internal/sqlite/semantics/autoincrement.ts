@@ -4,7 +4,7 @@
  */
 import { quote, tokensOf } from "../../statements/parsing/scanner.ts"
 import type { Value } from "../../statements/protocol/statement.ts"
-import type { Instruction } from "../database/connection/boundedPlan.ts"
+import type { Instruction } from "../compiled/boundedPlan.ts"
 
 /** The lowest row ID that counts as near the limit. No statement inserts enough rows to cover the remaining gap. */
 export const nearLimit = 9_223_372_000_000_000_000n

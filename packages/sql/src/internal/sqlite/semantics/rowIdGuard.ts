@@ -9,7 +9,7 @@
  */
 import { quote } from "../../statements/parsing/scanner.ts"
 import type { Value } from "../../statements/protocol/statement.ts"
-import { largestRowId } from "../database/catalog.ts"
+import { largestRowId } from "../catalog.ts"
 import { rowIdObserver } from "../determinism/authorizer.ts"
 import { isDeterministic } from "../determinism/errorClassification.ts"
 import { type Connection, undo } from "./atomicWrite.ts"

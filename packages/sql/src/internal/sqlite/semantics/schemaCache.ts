@@ -1,7 +1,7 @@
 /** A cache of table and view metadata, loaded on demand and cleared when the schema changes. */
 import { foldCase, quote, textOf, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import type { Value } from "../../statements/protocol/statement.ts"
-import { definitions as virtualDefinitions, hasContentOption, largestRowId, moduleIn } from "../database/catalog.ts"
+import { definitions as virtualDefinitions, hasContentOption, largestRowId, moduleIn } from "../catalog.ts"
 import { limitQueries, nearLimit } from "./autoincrement.ts"
 import { dateCalls, dateProbes, rowExpressions } from "./dateExpressions.ts"
 

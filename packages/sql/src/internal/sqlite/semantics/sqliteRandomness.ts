@@ -1,5 +1,5 @@
 /** Detects the two cases in which SQLite uses its own random numbers, which differ between nodes. */
-import { largestRowId } from "../database/catalog.ts"
+import { largestRowId } from "../catalog.ts"
 import type { Internal, RowIdQueries } from "./schemaCache.ts"
 
 /** Once a table contains the largest row ID, SQLite picks new row IDs at random. */

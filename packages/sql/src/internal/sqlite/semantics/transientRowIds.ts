@@ -4,7 +4,7 @@
  * write's result, so changing this analysis needs a new format version.
  */
 import { listAt, type Token, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
-import type { StatementAccess } from "../database/connection/statementAccess.ts"
+import type { StatementAccess } from "../compiled/statementAccess.ts"
 import type { Internal, RowIdQueries, SchemaCache, TableFacts } from "./schemaCache.ts"
 
 export interface RowIdRisk {

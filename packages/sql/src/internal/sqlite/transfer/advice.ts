@@ -1,6 +1,6 @@
 /** What to do about a file that an import rejects. The SQL between backticks runs in the `sqlite3` shell. */
 import { literal, quote, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
-import { ifContentless } from "../determinism/searchContent.ts"
+import { ifContentless } from "../semantics/search/searchContent.ts"
 import { isInternal } from "./internalTables.ts"
 
 export interface Definition {

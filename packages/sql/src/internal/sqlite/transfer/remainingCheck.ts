@@ -5,8 +5,8 @@
  * snapshot, and a checksum protects the result. The pages are still checked, because the member checked its file and
  * not the scrubbed copy.
  */
-import { bytesAt } from "../files/briefAccess.ts"
-import type { Check } from "../files/integrity.ts"
+import { bytesAt } from "../briefAccess.ts"
+import type { Check } from "../integrity/integrity.ts"
 
 /** The rows of an import count as the effect of the first log entry, which is never a command. */
 export const importedPosition = { term: 1, index: 1 }

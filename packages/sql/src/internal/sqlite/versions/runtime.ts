@@ -1,7 +1,7 @@
 /** The runtime of this process, and its SQLite version. */
 import { DatabaseSync } from "node:sqlite"
 import type { Runtime } from "../../statements/protocol/statement.ts"
-import { closing } from "../files/briefAccess.ts"
+import { closing } from "../briefAccess.ts"
 
 /** If Node uses a shared SQLite library, `process.versions` has only the version that Node was compiled with. */
 const loadedVersion = (): string => closing(new DatabaseSync(":memory:"), (database) => {

@@ -1,6 +1,6 @@
 /**
  * The ID of a remote client's commit. Members use it to recognize a retry, and then return the first reply. See
- * `sqlite/database/commitTable.ts`.
+ * `sqlite/connection/commitTable.ts`.
  *
  * The ID hashes the last statement, whose seed is unique. It also states the commit's age, so that members can reject
  * an old retry whose record they have evicted:

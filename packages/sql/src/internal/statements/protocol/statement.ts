@@ -22,7 +22,7 @@ export interface Request {
   readonly seed: string
   /** Whether the first row of a stream is its column names. It is never encoded, so only a member can set it. */
   readonly hasHeader?: boolean
-  /** Asks for a lazy digest. It is not encoded with the statement. See `client/connection/lazyRowIds.ts`. */
+  /** Asks for a lazy digest. It is not encoded with the statement. See `client/results/lazyRowIds.ts`. */
   readonly defersRowId?: boolean | undefined
 }
 
@@ -142,7 +142,7 @@ export type ControlCommand<Kind extends ControlKind = ControlKind> = {
 
 export type LogCommand = Command | ControlCommand
 
-/** The format version of a database, a command or a snapshot. See `sqlite/database/formatVersion.ts`. */
+/** The format version of a database, a command or a snapshot. See `sqlite/connection/formatVersion.ts`. */
 export type FormatVersion = 1 | 2 | 4 | 5
 
 /** The outcome of a command. */

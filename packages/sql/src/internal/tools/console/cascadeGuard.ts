@@ -9,7 +9,7 @@
  * schema shows which statements need them.
  */
 import { constants, DatabaseSync } from "node:sqlite"
-import { KeyPragmas, keysPragma, type Observed } from "../../client/connection/keyPragmas.ts"
+import { KeyPragmas, keysPragma, type Observed } from "../../client/requests/keyPragmas.ts"
 import { finalNameOf, literal, quote, scan } from "../../statements/parsing/scanner.ts"
 import { isDropTable, kindOf } from "../../statements/parsing/statementKind.ts"
 import type { Request } from "../../statements/protocol/statement.ts"

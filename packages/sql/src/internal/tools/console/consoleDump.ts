@@ -3,7 +3,7 @@
  * shadow tables, which members forbid. So those rows are decoded in a local database, and become ordinary inserts.
  */
 import { DatabaseSync } from "node:sqlite"
-import { closing } from "../../sqlite/files/briefAccess.ts"
+import { closing } from "../../sqlite/briefAccess.ts"
 import { messageOf } from "../../statements/errcode.ts"
 import { portable } from "../../statements/parsing/dump.ts"
 import { quote, scan, textOf, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"

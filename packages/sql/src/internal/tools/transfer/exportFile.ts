@@ -1,7 +1,7 @@
 /** Converts a replica in a workspace to a plain SQLite file, and publishes it. */
 import * as Effect from "effect/Effect"
 import { rmSync } from "node:fs"
-import type { Check } from "../../sqlite/files/integrity.ts"
+import type { Check } from "../../sqlite/integrity/integrity.ts"
 import { startTasks } from "./taskProcess.ts"
 import type { Workspace } from "./workspace.ts"
 

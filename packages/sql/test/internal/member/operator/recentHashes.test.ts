@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { RecentHashes } from "../../../../src/internal/member/operator/recentHashes.ts"
-import { observe } from "../../../../src/internal/member/replica/observers.ts"
+import { observe } from "../../../../src/internal/member/replica/changes/observers.ts"
 import { encodeV2, scanEnd } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 
 const member = () => {

@@ -6,7 +6,7 @@ import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { vi } from "vitest"
 import { definitionOf } from "../../../../src/internal/member/replica/sqlPart.ts"
-import { MemoryStore } from "../../../../src/internal/sqlite/database/memoryStore.ts"
+import { MemoryStore } from "../../../../src/internal/sqlite/stores/memoryStore.ts"
 
 export const inVirtualTime = <A, E>(test: Effect.Effect<A, E, Scope.Scope>) =>
   test.pipe(Effect.scoped, Effect.provide(RunningClock.layer))

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
 import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
-import { ReadConnections } from "../../../../src/internal/sqlite/database/connection/readConnections.ts"
+import { ReadConnections } from "../../../../src/internal/sqlite/readers/readConnections.ts"
 import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import type { Command } from "../../../../src/internal/statements/protocol/statement.ts"
 import { command, OneDatabase, request } from "../../../OneDatabase.ts"

@@ -1,9 +1,9 @@
 /** Commands that are marked as taking no content sample. */
 import { assert, it } from "@effect/vitest"
 import { vi } from "vitest"
-import { CommitTable } from "../../../../src/internal/sqlite/database/commitTable.ts"
+import { CommitTable } from "../../../../src/internal/sqlite/connection/commitTable.ts"
 import { batchOf } from "../../../../src/internal/sqlite/database/committedBatch.ts"
-import { MemoryStore } from "../../../../src/internal/sqlite/database/memoryStore.ts"
+import { MemoryStore } from "../../../../src/internal/sqlite/stores/memoryStore.ts"
 import {
   decode,
   encodeSample,

@@ -1,7 +1,7 @@
 /** Optimistic execution must not affect the results or the content of a database. */
 import { assert, describe, it } from "@effect/vitest"
 import type { DatabaseSync } from "node:sqlite"
-import { MemoryStore } from "../../../../src/internal/sqlite/database/memoryStore.ts"
+import { MemoryStore } from "../../../../src/internal/sqlite/stores/memoryStore.ts"
 import type { Command, Request, Step } from "../../../../src/internal/statements/protocol/statement.ts"
 import { dumpOf } from "../../../dump.ts"
 import { command, OneDatabase, request, summarize } from "../../../OneDatabase.ts"

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { batchOf } from "../../../../src/internal/sqlite/database/committedBatch.ts"
 import { Database } from "../../../../src/internal/sqlite/database/database.ts"
-import { MemoryStore } from "../../../../src/internal/sqlite/database/memoryStore.ts"
+import { MemoryStore } from "../../../../src/internal/sqlite/stores/memoryStore.ts"
 import { encodeV2 } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { StuckApply } from "../../../../src/internal/workers/stuckApply.ts"
 import { command, request } from "../../../OneDatabase.ts"

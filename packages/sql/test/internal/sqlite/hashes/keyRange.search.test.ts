@@ -1,7 +1,7 @@
 /** The row hash is a sum, so a table's ranges must add up to the hash of one full scan. */
 import { assert, describe, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
-import type { SqliteConnection } from "../../../../src/internal/sqlite/database/connection/sqliteConnection.ts"
+import type { SqliteConnection } from "../../../../src/internal/sqlite/connection/sqliteConnection.ts"
 import { Executor } from "../../../../src/internal/sqlite/database/executor.ts"
 import { contentsOf, RowHash } from "../../../../src/internal/sqlite/hashes/rowHash.ts"
 import type { Value } from "../../../../src/internal/statements/protocol/statement.ts"

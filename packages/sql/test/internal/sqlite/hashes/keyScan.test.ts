@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
 import { SeededRandom } from "../../../../../raft/test/fixtures/SeededRandom.ts"
 import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
-import { SqliteConnection } from "../../../../src/internal/sqlite/database/connection/sqliteConnection.ts"
+import { SqliteConnection } from "../../../../src/internal/sqlite/connection/sqliteConnection.ts"
 import { firstRows } from "../../../../src/internal/sqlite/hashes/keyScan.ts"
 
 const values = ["1", "2.5", "-3", "'a'", "'A'", "'b'", "'7'", "''", "x'00'", "x''", "9007199254740993", "'ä'"]

@@ -1,7 +1,7 @@
 /** The outcome hash, the hash of written rows, and the comparison of all rows. */
 import { assert, it } from "@effect/vitest"
 import type { DatabaseSync } from "node:sqlite"
-import { MemoryStore } from "../../../../src/internal/sqlite/database/memoryStore.ts"
+import { MemoryStore } from "../../../../src/internal/sqlite/stores/memoryStore.ts"
 import { command, OneDatabase, request, summarize } from "../../../OneDatabase.ts"
 
 /** A database with 1000 rows per table. `modify` changes it behind the log, where no sample looks. */

@@ -4,17 +4,17 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { SqliteConnection } from "../../../../src/internal/sqlite/database/connection/sqliteConnection.ts"
+import { SqliteConnection } from "../../../../src/internal/sqlite/connection/sqliteConnection.ts"
 import { Executor } from "../../../../src/internal/sqlite/database/executor.ts"
+import { runChecked } from "../../../../src/internal/sqlite/hashes/legacy/format4/writtenRows.ts"
 import { RowHash } from "../../../../src/internal/sqlite/hashes/rowHash.ts"
-import { runChecked } from "../../../../src/internal/sqlite/legacy/format4/writtenRows.ts"
 import { command, OneDatabase, request } from "../../../OneDatabase.ts"
 
 const source = (path: string) => JSON.stringify(new URL(`../../../../src/internal/${path}`, import.meta.url).href)
 
 const program = `
 import { DatabaseSync } from "node:sqlite"
-import { SqliteConnection } from ${source("sqlite/database/connection/sqliteConnection.ts")}
+import { SqliteConnection } from ${source("sqlite/connection/sqliteConnection.ts")}
 import { RowHash } from ${source("sqlite/hashes/rowHash.ts")}
 const database = new DatabaseSync(":memory:")
 database.exec(\`CREATE TABLE t AS WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 60000)

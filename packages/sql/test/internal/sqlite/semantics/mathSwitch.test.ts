@@ -1,8 +1,8 @@
 /** A database switches to the portable math functions, except those that its rows depend on. */
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
-import { AppliedIndex } from "../../../../src/internal/sqlite/database/appliedIndex.ts"
-import { SqliteConnection } from "../../../../src/internal/sqlite/database/connection/sqliteConnection.ts"
+import { AppliedIndex } from "../../../../src/internal/sqlite/connection/appliedIndex.ts"
+import { SqliteConnection } from "../../../../src/internal/sqlite/connection/sqliteConnection.ts"
 import { portableMath } from "../../../../src/internal/sqlite/determinism/portableMath.ts"
 import { mathFunctions } from "../../../../src/internal/sqlite/determinism/sqlFunctions.ts"
 import { portableFunctions } from "../../../../src/internal/sqlite/semantics/mathSwitch.ts"

@@ -1,7 +1,7 @@
 /** Tables at the largest row ID, where SQLite reports a full disk or picks row IDs at random. */
 import { assert, describe, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
-import { largestRowId } from "../../../../src/internal/sqlite/database/catalog.ts"
+import { largestRowId } from "../../../../src/internal/sqlite/catalog.ts"
 import { Executor } from "../../../../src/internal/sqlite/database/executor.ts"
 import { runTrial } from "../../../../src/internal/sqlite/database/trial.ts"
 import { encodeV2 } from "../../../../src/internal/statements/protocol/commandCodec.ts"

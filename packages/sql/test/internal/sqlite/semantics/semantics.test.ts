@@ -1,7 +1,7 @@
 /** Format version 2 on one database. Plain SQLite is the oracle wherever it accepts the statements. */
 import { assert, describe, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
-import { maxResultBytes } from "../../../../src/internal/sqlite/database/connection/rowChunks.ts"
+import { maxResultBytes } from "../../../../src/internal/sqlite/compiled/rowChunks.ts"
 import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import { digest } from "../../../../src/internal/statements/protocol/resultDigest.ts"
 import { command, OneDatabase, request, summarize } from "../../../OneDatabase.ts"

@@ -1,7 +1,7 @@
 import { assert, it } from "vitest"
 import { batchOf } from "../../../../src/internal/sqlite/database/committedBatch.ts"
 import { Database } from "../../../../src/internal/sqlite/database/database.ts"
-import { MemoryStore } from "../../../../src/internal/sqlite/database/memoryStore.ts"
+import { MemoryStore } from "../../../../src/internal/sqlite/stores/memoryStore.ts"
 import { runtime } from "../../../../src/internal/sqlite/versions/runtime.ts"
 import { encodeV2, encodeV5 } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { command, request, summarize } from "../../../OneDatabase.ts"

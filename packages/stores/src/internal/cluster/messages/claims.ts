@@ -5,9 +5,9 @@
  */
 import type { EntityAddress } from "effect/cluster/EntityAddress"
 import type * as Envelope from "effect/cluster/Envelope"
+import { shardOf } from "../service/encodeEnvelopes.ts"
 import { IndexSet } from "../service/indexSet.ts"
 import { addressOf } from "../service/storedJson.ts"
-import { shardOf } from "./encodeEnvelopes.ts"
 
 /** A message that is still unprocessed after this many milliseconds is read again. */
 const claimMillis = 10 * 60_000

@@ -6,10 +6,10 @@ import * as Effect from "effect/Effect"
 import { leaseRead, staleRead } from "../mailboxRequests.ts"
 import type { Pagination } from "../pagination.ts"
 import { canReadLocally, type LocalRunner } from "../runners/localRunner.ts"
+import { shardOf } from "../service/encodeEnvelopes.ts"
 import type { Payload } from "../service/mailboxesApi.ts"
 import { addressOf, readMessages } from "../service/storedJson.ts"
 import type { Claims } from "./claims.ts"
-import { shardOf } from "./encodeEnvelopes.ts"
 import type { LocalReads } from "./localReads.ts"
 
 export interface Options {

@@ -4,7 +4,7 @@
  * No other runner can acquire a lock before it expires, so ownership can be confirmed locally until then. This saves
  * requests and keeps the runner working while the cluster has no leader.
  */
-import { elapsedBetween, type ElapsedTime } from "../elapsedTime.ts"
+import { elapsedBetween, type ElapsedTime } from "../../elapsedTime.ts"
 
 export class ShardLeases {
   private readonly since = new Map<string, ElapsedTime>()

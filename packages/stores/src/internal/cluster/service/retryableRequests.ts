@@ -9,7 +9,7 @@
 import * as Json from "effect-raft/shared/Json"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { isFinal } from "../messages/encodeEnvelopes.ts"
+import { isFinal } from "./encodeEnvelopes.ts"
 import { exitOf, find, idsOf } from "./indexes.ts"
 import type { Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"

@@ -4,7 +4,7 @@ import type { EntityAddress } from "effect/cluster/EntityAddress"
 import type * as Envelope from "effect/cluster/Envelope"
 import type * as Reply from "effect/cluster/Reply"
 import * as Option from "effect/Option"
-import { shardOf } from "../messages/encodeEnvelopes.ts"
+import { shardOf } from "./encodeEnvelopes.ts"
 import type { StoredMessage } from "./readHandlers.ts"
 
 export const readReply = (text: string): Reply.Encoded => Json.parse(text)

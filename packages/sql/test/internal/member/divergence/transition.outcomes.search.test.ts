@@ -1,0 +1,187 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { inVirtualTime, makeCluster } from "../versions/mixedCluster.ts"
+
+const insert = "INSERT INTO t VALUES (NULL, digits())"
+const values = "SELECT n FROM t ORDER BY id"
+
+it.effect("the majority's result wins, and the other result is not acknowledged", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, node } = yield* makeCluster({ n1: 15, n2: 15, n3: 17 })
+    assert.include((yield* Effect.flip(node("n3").sql.unsafe(insert))).message, "different SQLite versions")
+    assert.deepStrictEqual(yield* everywhere(values), [[15], [15], [15]])
+  })))
+
+it.effect("two members with different results do not tie", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, logged, node } = yield* makeCluster({ n1: 15, n2: 17, w: 15 })
+    yield* Effect.ignore(node("n1").sql.unsafe(insert))
+    const [first, second] = yield* everywhere(values)
+    assert.lengthOf(first!, 1)
+    assert.deepStrictEqual(first, second)
+    assert.isEmpty(logged(/no majority/))
+  })))
+
+it.effect.each([1, 2])(
+  "a member and a witness write while the other version is down, at level %i",
+  (featureLevel) =>
+    inVirtualTime(Effect.gen(function*() {
+      const { node } = yield* makeCluster({ n1: 17, n2: 15, w: 15 }, { featureLevel })
+      yield* node("n2").stop
+      yield* node("n1").sql.unsafe(insert)
+      yield* Effect.timeout(node("n1").sql.unsafe(insert), 100)
+      assert.deepStrictEqual(yield* node("n1").sql.unsafe(values).values, [[17], [17]])
+    }))
+)
+
+it.effect("members that have missed a write cannot outvote the member that acknowledged it", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, files, node, start } = yield* makeCluster({ n1: 15, n2: 15, n3: 15 })
+    const ids = ["n1", "n2", "n3"]
+    yield* node("n1")
+      .sql`INSERT INTO t WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 5000) SELECT i, 0 FROM c`
+    yield* Effect.sleep(1000)
+    for (const id of ids) yield* node(id).stop
+    const before = new Map(files)
+    for (const id of ids) yield* start(id, 15)
+    yield* node("n1").sql`UPDATE t SET n = digits() WHERE id = 2500`
+    for (const id of ids) yield* node(id).stop
+    for (const id of ["n2", "n3"]) files.set(id, before.get(id)!)
+    for (const id of ids) yield* start(id, 17)
+    assert.deepStrictEqual(yield* everywhere("SELECT sum(n) FROM t"), [[15], [15], [15]])
+  })))
+
+it.effect.each([false, true])(
+  "a rebuild and a new member start from the snapshot after a change (shared: %s)",
+  (isShared) =>
+    inVirtualTime(Effect.gen(function*() {
+      const { everywhere, files, node, start } = yield* makeCluster({ n1: 15 }, { isShared })
+      yield* node("n1").sql.unsafe(insert)
+      yield* node("n1").stop
+      yield* (yield* start("n1", 17)).sql.unsafe(insert)
+      yield* Effect.delay(node("n1").stop, 3000)
+      files.clear()
+      const { raft } = yield* start("n1", 17)
+      assert.deepStrictEqual(yield* everywhere(values), [[15, 17]])
+      yield* start("n2", 17)
+      yield* raft.addLearner({ id: "n2", address: "n2" })
+      assert.deepStrictEqual(yield* everywhere(values), [[15, 17], [15, 17]])
+    }))
+)
+
+it.effect("a sole member refuses to rebuild with another version, and its advice works", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, files, node, start } = yield* makeCluster({ n1: 15 })
+    yield* node("n1").sql.unsafe(insert)
+    yield* node("n1").stop
+    files.clear()
+    // The second start finds the file that the first one has begun.
+    for (const _ of [1, 2]) {
+      const { sql, stop } = yield* start("n1", 17)
+      assert.match(
+        (yield* Effect.flip(sql.unsafe(values))).message,
+        /SQLite version 3.15.*Start this node with Node 15/
+      )
+      yield* stop
+    }
+    const { raft, sql, stop } = yield* start("n1", 15)
+    yield* Effect.all([sql.unsafe(values), Effect.sleep(3000), raft.snapshot, stop])
+    files.clear()
+    yield* start("n1", 17)
+    assert.deepStrictEqual(yield* everywhere(values), [[15]])
+  })))
+
+it.effect("a sole member whose file lacks the last transaction does not drop it as a conflict", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { files, node, start } = yield* makeCluster({ n1: 15 })
+    yield* node("n1").stop
+    const before = files.get("n1")!
+    const { sql, stop } = yield* start("n1", 15)
+    const order = sql.withTransaction(Effect.all([sql`SELECT digits()`, sql`INSERT INTO t VALUES (NULL, 0)`]))
+    yield* Effect.andThen(Effect.all([order, order], { concurrency: 2 }), stop)
+    files.set("n1", before)
+    const { message } = yield* Effect.flip((yield* start("n1", 17)).sql.unsafe(values))
+    assert.include(message, "Start this node with Node 15")
+    yield* node("n1").stop
+    assert.lengthOf(yield* (yield* start("n1", 15)).sql.unsafe(values), 2)
+  })))
+
+it.effect.each([
+  "CREATE TABLE u AS SELECT digits() AS n",
+  "CREATE TABLE u (n); CREATE TRIGGER copy AFTER INSERT ON t BEGIN INSERT INTO u VALUES (digits()); END; INSERT INTO t VALUES (1, 0)",
+  "CREATE TABLE v (n); INSERT INTO v VALUES (digits()); ALTER TABLE v RENAME TO u",
+  "CREATE TABLE u (n); SAVEPOINT s; INSERT INTO u VALUES (0); ROLLBACK TO s; INSERT INTO u VALUES (digits())"
+])("a differing row is found before the reply: %s", (script) =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, node } = yield* makeCluster({ n1: 15, n2: 15, n3: 17 })
+    assert.include((yield* Effect.flip(node("n3").sql.unsafe(script))).message, "different SQLite versions")
+    assert.deepStrictEqual(yield* everywhere("SELECT n FROM u"), [[15], [15], [15]])
+  })))
+
+it.effect("a member that has recomputed transactions waits for the member that acknowledged them", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, files, node, start } = yield* makeCluster({ n1: 15, n2: 15, w: 15 })
+    yield* Effect.delay(node("n2").stop, 1000)
+    const [before, { sql }] = [files.get("n2")!, node("n1")]
+    yield* start("n2", 15)
+    const order = sql.withTransaction(Effect.all([sql`SELECT digits()`, sql.unsafe(insert)]))
+    yield* Effect.all([order, order], { concurrency: 2 })
+    yield* Effect.delay(Effect.andThen(node("n1").stop, node("n2").stop), 1000)
+    files.set("n2", before)
+    const { message } = yield* Effect.flip((yield* start("n2", 17)).sql.unsafe(values))
+    assert.include(message, "Start or remove every member that is down")
+    yield* start("n1", 17)
+    assert.deepStrictEqual(yield* everywhere(values), [[15, 15], [15, 15]])
+  })))
+
+it.effect.each([
+  { name: "a member stays down", lags: { n1: 0, n2: 2 }, sum: 30 },
+  { name: "all members have missed writes", lags: { n1: 2, n2: 2, n3: 1 }, sum: 32 }
+])("the member that has recomputed least wins if $name", ({ lags, sum }) =>
+  inVirtualTime(Effect.gen(function*() {
+    const { files, node, start } = yield* makeCluster({ n1: 15, n2: 15, n3: 15 })
+    const [ids, history] = [["n1", "n2", "n3"], new Array<typeof files>()]
+    const fill = "INSERT INTO t WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 5000) SELECT i, 0 FROM c"
+    for (const statement of [fill, ...[2000, 3000].map((id) => `UPDATE t SET n = digits() WHERE id = ${id}`)]) {
+      for (const id of history.length > 0 ? ids : []) yield* start(id, 15)
+      yield* Effect.andThen(node("n1").sql.unsafe(statement), Effect.sleep(1000))
+      for (const id of ids) yield* node(id).stop
+      history.unshift(new Map(files))
+    }
+    for (const [id, lag] of Object.entries(lags)) {
+      files.set(id, history[lag]!.get(id)!)
+      yield* start(id, 17)
+    }
+    yield* Effect.sleep("20 seconds")
+    for (const id of Object.keys(lags)) {
+      assert.deepStrictEqual(yield* node(id).sql`SELECT sum(n) FROM t`.values, [[sum]])
+    }
+  })))
+
+it.effect("transactions that only read differently formatted text commit on all members, and stay serializable", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, logged, node } = yield* makeCluster({ n1: 15, n2: 15, n3: 17 })
+    const count = Effect.fnUntraced(function*(id: string) {
+      const { sql } = node(id)
+      yield* sql.withTransaction(Effect.flatMap(
+        sql`SELECT json_array(count(*), digits()) FROM t`.values,
+        (rows) => sql`INSERT INTO t VALUES (NULL, ${JSON.parse(String(rows[0]![0]))[0]})`
+      ))
+    })
+    yield* node("n1").sql`CREATE TABLE visits (n)`
+    const visit = Effect.delay(node("n2").sql`INSERT INTO visits VALUES (0)`, 5)
+    yield* Effect.forkChild(Effect.replicateEffect(visit, 50))
+    const numbers = Array.from({ length: 24 }, (_, at) => at)
+    yield* Effect.forEach(numbers, (at) => count(`n${1 + at % 3}`), { concurrency: 16 })
+    assert.deepStrictEqual(yield* everywhere(values), [numbers, numbers, numbers])
+    assert.isEmpty(logged(/rebuilt/))
+  })))
+
+it.effect("writes do not wait for the vote of a member that has shut down", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { node } = yield* makeCluster({ n1: 17, n2: 15, w: 15 })
+    yield* node("n1").sql`DELETE FROM t`
+    yield* Effect.delay(node("n2").stop, 3000)
+    yield* Effect.timeout(node("n1").sql.unsafe(insert), 100)
+    assert.deepStrictEqual(yield* node("n1").sql.unsafe(values).values, [[17]])
+  })))
