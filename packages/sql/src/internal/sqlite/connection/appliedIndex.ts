@@ -58,7 +58,7 @@ export class AppliedIndex {
   #sampled: Sampled
   /** See `sqlite/hashes/outcomeHash.ts`. Format version 1 stores neither `outcomes` nor `isUnverified`. */
   outcomes: string
-  /** Whether a checked command has been applied since the last `verify`. See `sqlite/legacy/format4`. */
+  /** Whether a checked command has been applied since the last `verify`. See `hashes/legacy/format4`. */
   isUnverified: boolean
   /** Whether the stored position passed `isIntact` when the database was opened. */
   readonly wasIntact: boolean

@@ -11,7 +11,7 @@
  * - 2 is the version of a database that 0.5.0 has imported, until all members have connected. A version 1 database also
  *   reaches it by applying a command that is encoded in version 2, as after a forced skip of its upgrade.
  *
- * The rules of older versions are in `sqlite/legacy`.
+ * The rules of older versions are in `sqlite/semantics/legacy`.
  *
  * The version is stored as columns of the internal table. Applications can read that table's definition, so the
  * statements below must not change.

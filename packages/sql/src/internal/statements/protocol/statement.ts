@@ -69,7 +69,7 @@ export interface Command {
   readonly ignoresForeignKeys: boolean
   /** Identifies the command for deduplication. Format version 1 does not store it. */
   readonly id?: string | undefined
-  /** Whether members also compare the rows that the command writes. See `sqlite/legacy/format4`. */
+  /** Whether members also compare the rows that the command writes. See `hashes/legacy/format4`. */
   readonly isChecked?: boolean | undefined
 }
 
