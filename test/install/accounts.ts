@@ -1,8 +1,6 @@
 /** Runs a copy of the accounts example as a single node, in a project that has installed the packages. */
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { spawn } from "node:child_process"
-import { once } from "node:events"
 import { cpSync } from "node:fs"
 import { join } from "node:path"
 import { freePorts } from "../fixtures/freePorts.ts"
@@ -13,20 +11,9 @@ export const runAccounts = Effect.fnUntraced(function*(cwd: string) {
   cpSync(join(root, "examples/accounts/src"), join(cwd, "src"), { recursive: true })
   const [raft, http] = yield* freePorts(2)
   const variables = { RAFT_TCP_LISTEN: `127.0.0.1:${raft}`, DATA: "bank", HOST: "127.0.0.1", PORT: `${http}` }
-  const child = spawn(process.execPath, ["src/node.ts"], Application.optionsOf(cwd, variables))
-  const closed = once(child, "close")
-  yield* Effect.addFinalizer(() =>
-    Effect.andThen(Effect.sync(() => child.kill("SIGKILL")), Effect.promise(() => closed))
-  )
-  let output = ""
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text: Buffer) => void (output += `${text}`))
+  const server = yield* Application.start(cwd, ["node", "src/node.ts"], variables)
 
-  const awaitOutput = Effect.fnUntraced(function*(text: string) {
-    while (!output.includes(text)) {
-      assert.isNull(child.exitCode ?? child.signalCode, output)
-      yield* Effect.sleep(50)
-    }
-  })
+  const awaitOutput = (text: string) => server.eventually(() => assert.include(server.output(), text))
   const send = (method: string, path: string, body: unknown) =>
     Effect.promise(async () => {
       const request = { method, headers: { "content-type": "application/json" }, body: JSON.stringify(body) }
