@@ -117,7 +117,7 @@ export class Alarms {
   }
 
   has(kind: Kind, subject: Subject): boolean {
-    return this.alarms.some((alarm) => alarm.kind === kind && isAbout(alarm, subject))
+    return this.find(kind, subject) !== undefined
   }
 
   /** Raises an alarm, unless one with the same kind and subject exists. It is persisted asynchronously. */
@@ -127,13 +127,13 @@ export class Alarms {
     const isOwn = ({ members = [] }: Pick<Alarm, "members">) => members.includes(id)
     const similar = this.alarms.filter((alarm) => alarm.kind === kind && isOwn(alarm) === isOwn(fields))
     const text = message.slice(0, maxLength.message)
-    const existing = this.alarms.find((alarm) => alarm.kind === kind && isAbout(alarm, subject))
+    const existing = this.find(kind, subject)
     if (existing !== undefined && isLive(kind)) {
       this.alarms = this.alarms.with(this.alarms.indexOf(existing), { ...existing, message: text })
     }
     if (existing !== undefined || similar.length >= maxPerKind) return
     this.alarms = [...this.alarms, { kind, ...fields, message: text, since: clock.currentTimeMillisUnsafe() }]
-    this.write()
+    if (!isLive(kind)) this.write()
   }
 
   /**
@@ -148,7 +148,7 @@ export class Alarms {
   /** Removes an alarm whose cause has been repaired. */
   resolve(kind: Kind, subject: Subject): void {
     this.alarms = this.alarms.filter((alarm) => alarm.kind !== kind || !isAbout(alarm, subject))
-    this.write()
+    if (!isLive(kind)) this.write()
   }
 
   /** Clears the alarms of this kind, or all alarms. Succeeds with the cleared alarms once the change is persisted. */
@@ -161,6 +161,10 @@ export class Alarms {
       if (removed.length > 0) this.write()
       return Effect.as(this.options.record.flush, removed)
     })
+  }
+
+  private find(kind: Kind, subject: Subject): Alarm | undefined {
+    return this.alarms.find((alarm) => alarm.kind === kind && isAbout(alarm, subject))
   }
 
   private write(): void {
