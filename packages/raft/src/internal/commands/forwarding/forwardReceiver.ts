@@ -139,12 +139,14 @@ export class ForwardReceiver {
 
   /** Dequeues as many messages as fit into one batch. */
   private take(state: IterationState): ReadonlyArray<Arrival> {
-    const early = this.arrivals.filter((each) => this.isEarly(each, state))
+    const early: Array<Arrival> = []
+    const ready: Array<Arrival> = []
+    for (const each of this.arrivals) (this.isEarly(each, state) ? early : ready).push(each)
+    const taken = ready.splice(0, countFitting(ready, this.batchLimits, bytesOf, entriesIn))
     this.awaitsSession = early.length > 0
-    if (this.awaitsSession) this.arrivals = this.arrivals.filter((each) => !this.isEarly(each, state))
-    const taken = this.arrivals.splice(0, countFitting(this.arrivals, this.batchLimits, bytesOf, entriesIn))
-    this.hasMore = this.arrivals.length > 0
-    for (const each of early) this.arrivals.push(each)
+    this.hasMore = ready.length > 0
+    for (const each of early) ready.push(each)
+    this.arrivals = ready
     this.bytes = this.arrivals.reduce((sum, { message }) => sum + sizeOf(message), 0)
     return taken
   }
