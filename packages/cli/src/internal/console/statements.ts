@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Connect from "../connection/connect.ts"
 import * as HelpText from "../flags/helpText.ts"
-import { escaped, escapedLines, oneLine } from "../terminal/escape.ts"
+import { escaped, escapedLines, oneLine, shortened } from "../terminal/escape.ts"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Table from "../terminal/table.ts"
@@ -37,7 +37,7 @@ const list = Effect.fnUntraced(function*(cluster: Connect.Cluster, only: string 
   const statements = lists.flat().sort((one, other) => other.millis - one.millis)
   const rows = statements.map(({ count, id, isCancellable, kind, millis, source, sql }) => {
     const text = oneLine(sql).trim()
-    const shown = text.length > shownLength ? `${text.slice(0, shownLength).toWellFormed()}…` : text
+    const shown = shortened(text, shownLength)
     const state = isCancellable ? kind : `${kind} (proposed)`
     return [id, `${(millis / 1000).toFixed(1)} s`, state, source, count > 1 ? `${shown} (+${count - 1})` : shown]
       .map(escaped)

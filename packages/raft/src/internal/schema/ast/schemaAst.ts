@@ -22,6 +22,13 @@ export const partsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
   }
 }
 
+/** Returns the schema of a declared field. */
+export const fieldOf = ({ propertySignatures }: SchemaAST.Objects, name: PropertyKey): SchemaAST.AST | undefined =>
+  propertySignatures.find((field) => field.name === name)?.type
+
+/** Whether the JSON may lack this field or tuple element. */
+export const mayBeOmitted = (ast: SchemaAST.AST): boolean => SchemaAST.isOptional(SchemaAST.toEncoded(ast))
+
 /** Flattens unions and recursive schemas. */
 export const membersOf = (ast: SchemaAST.AST, seen = new Set<SchemaAST.AST>()): ReadonlyArray<SchemaAST.AST> => {
   if (ast._tag !== "Union" && ast._tag !== "Suspend") return [ast]
@@ -165,7 +172,7 @@ const onlyRenamesFields = (ast: SchemaAST.AST): boolean => {
 export const tagOf = (objects: ReadonlyArray<SchemaAST.Objects | undefined>, canBeMissing = true) => {
   for (const { name } of objects[0]?.propertySignatures ?? []) {
     const tags = objects.map((each) => {
-      const type = each?.propertySignatures.find((field) => field.name === name)?.type
+      const type = each && fieldOf(each, name)
       return type?._tag === "Literal" && (canBeMissing || !SchemaAST.isOptional(type)) ? type.literal : undefined
     })
     if (!tags.includes(undefined) && new Set(tags).size === tags.length) return { name, tags }

@@ -7,10 +7,9 @@
  *
  * The result paces the leader's ticks and raises an alarm. It never affects the state.
  */
-import * as HashMap from "effect/HashMap"
-import * as HashSet from "effect/HashSet"
 import * as Iterable from "effect/Iterable"
 import * as Predicate from "effect/Predicate"
+import { sizeOf } from "../../schema/values/collectionBuilder.ts"
 import { isSame, type Key } from "../../sortedMap/keyOrder.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
 import { Table } from "../../table/table.ts"
@@ -18,14 +17,6 @@ import { firstPosition } from "../../table/tableIndex.ts"
 
 /** The search visits at most this many values of each state, nearest to the root first. */
 const maxValues = 2000
-
-const sizeOf = (value: object): number => {
-  if (!Predicate.isIterable(value)) return Object.keys(value).length
-  if (HashSet.isHashSet(value)) return HashSet.size(value)
-  if (HashMap.isHashMap(value)) return HashMap.size(value)
-  const size = "size" in value ? value.size : "length" in value ? value.length : 0
-  return typeof size === "number" ? size : 0
-}
 
 /** The first position in each index of a table, or the first key of a sorted map. */
 const headsOf = (value: object): ReadonlyArray<Key | undefined> => {
@@ -45,11 +36,13 @@ const hasNextHead = (before: object, after: object): boolean => {
 
 const childrenOf = (value: object): Iterable<unknown> => Predicate.isIterable(value) ? value : Object.values(value)
 
+const countChildren = (value: object): number => Predicate.isIterable(value) ? sizeOf(value) : Object.keys(value).length
+
 const search = (state: unknown, next: unknown): boolean => {
   const pairs: Array<readonly [unknown, unknown]> = [[state, next]]
   for (const [before, after] of pairs) {
     if (before === after || !Predicate.isObjectOrArray(before) || !Predicate.isObjectOrArray(after)) continue
-    const [size, newSize] = [sizeOf(before), sizeOf(after)]
+    const [size, newSize] = [countChildren(before), countChildren(after)]
     if (newSize < size || hasNextHead(before, after)) return true
     if (newSize > size || pairs.length + size > maxValues) continue
     pairs.push(...Iterable.take(Iterable.zip(childrenOf(before), childrenOf(after)), size))

@@ -7,6 +7,7 @@
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import { fieldOf } from "../../schema/ast/schemaAst.ts"
 import { isObject } from "../../schema/ast/shape.ts"
 import { unlimited } from "./boundedFields.ts"
 
@@ -39,7 +40,7 @@ const rejectsNull = (ast: SchemaAST.AST): boolean =>
 
 /** The value of a required literal field. */
 const literalOf = (ast: SchemaAST.AST, field: PropertyKey): string | number | boolean | undefined => {
-  const type = ast._tag === "Objects" ? ast.propertySignatures.find(({ name }) => name === field)?.type : undefined
+  const type = ast._tag === "Objects" ? fieldOf(ast, field) : undefined
   if (type?._tag !== "Literal" || SchemaAST.isOptional(type)) return undefined
   return typeof type.literal === "bigint" ? undefined : type.literal
 }

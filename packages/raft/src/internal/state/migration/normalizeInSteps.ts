@@ -10,6 +10,7 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as DerivedCache from "../../../shared/DerivedCache.ts"
 import { isExhaustion } from "../../primitives/resourceErrors.ts"
+import { mayBeOmitted } from "../../schema/ast/schemaAst.ts"
 import { canGrow, isObject, isPlain, type Of, shapeOf } from "../../schema/ast/shape.ts"
 import { hasVoidMember } from "../../schema/codec/lossless/ambiguousUnions.ts"
 import { presentOf, presentSomeOf } from "../../schema/codec/lossless/presentValue.ts"
@@ -137,7 +138,7 @@ const ofRecord = ({ key, value }: Of<"Record">): Split =>
 
 const ofArray = ({ elements, rest }: Of<"Array">): Split =>
   function*(array, findings) {
-    if (!Array.isArray(array) || array.length < elements.length || elements.some(Normalize.mayBeOmitted)) {
+    if (!Array.isArray(array) || array.length < elements.length || elements.some(mayBeOmitted)) {
       return undefined
     }
     const kept: Array<unknown> = []

@@ -80,7 +80,7 @@ const failuresOf = (ast: AST, check: Check | undefined, value: unknown): Readonl
   }
   if (reason === undefined) return []
   // The message of a custom check may quote the value.
-  const isSecret = RedactedJson.hiding(ast) !== ast
+  const isSecret = RedactedJson.hasSecret(ast)
   return [{ path: [], reason: isSecret ? "the message may quote a Redacted value" : reason.slice(0, maxShown) }]
 }
 

@@ -1,9 +1,9 @@
 /** Finds the fields in which stored JSON differs from a schema. It runs only after decoding has failed. */
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
-import * as SchemaAST from "effect/SchemaAST"
+import type * as SchemaAST from "effect/SchemaAST"
 import { isExhaustion } from "../../primitives/resourceErrors.ts"
-import { tagOf } from "../../schema/ast/schemaAst.ts"
+import { mayBeOmitted, tagOf } from "../../schema/ast/schemaAst.ts"
 import { UnknownField } from "../../schema/codec/parsers/strictDecoder.ts"
 import { parse, type Path } from "./fieldPath.ts"
 
@@ -63,7 +63,7 @@ export const formsOf = (ast: AST, seen = new Set<AST>()): ReadonlyArray<AST> => 
   return ast._tag === "Union" ? ast.types.flatMap((member) => formsOf(member, seen)) : [ast]
 }
 
-export const isRequired = (type: AST): boolean => !SchemaAST.isOptional(SchemaAST.toEncoded(type))
+export const isRequired = (type: AST): boolean => !mayBeOmitted(type)
 
 /** Whether a value is the right kind of JSON, regardless of its content. */
 const hasKind = (form: AST, json: unknown): boolean => {

@@ -12,6 +12,7 @@ import { isExhaustion, tryOr } from "../../../primitives/resourceErrors.ts"
 import { indexesOf } from "../../../table/table.ts"
 import {
   classFieldsOf,
+  fieldOf,
   hasCheckedKeyParts,
   hasOverlap,
   idOf,
@@ -39,7 +40,7 @@ export const isOpen = (ast: AST): boolean =>
 /** Whether two structs require different literals for one field. */
 const haveDiscriminant = (one: SchemaAST.Objects, other: SchemaAST.Objects): boolean =>
   one.propertySignatures.some(({ name, type }) => {
-    const second = other.propertySignatures.find((field) => field.name === name)?.type
+    const second = fieldOf(other, name)
     if (second === undefined || (SchemaAST.isOptional(type) && SchemaAST.isOptional(second))) return false
     return membersOf(type).every((a) =>
       membersOf(second).every((b) => a._tag === "Literal" && b._tag === "Literal" && a.literal !== b.literal)

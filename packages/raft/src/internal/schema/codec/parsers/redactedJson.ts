@@ -21,8 +21,10 @@ const schemaOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
 
 const isRedacted = (ast: AST): boolean => idOf(ast) === "effect/schema/Redacted"
 
-const hasSecret = (ast: AST): boolean =>
+/** Whether `hiding` changes this schema. */
+export const hasSecret: (ast: AST) => boolean = memoize((ast: AST) =>
   someLinked(Schema.toCodecJson(schemaOf(ast)).ast, (part) => isRedacted(part) || isEncodedText(part))
+)
 
 const placeholderName = "a Redacted value"
 
