@@ -5,6 +5,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Busy, NotLeader, Unknown, Unreachable } from "../../../RaftError.ts"
 import * as Json from "../../../shared/Json.ts"
+import * as MemberSearch from "../../../shared/MemberSearch.ts"
 import type { Status } from "../../observability/status/status.ts"
 import { messageOf } from "../../reporting/defects.ts"
 import { isTooDeep, tooDeep } from "../../schema/values/depthLimit.ts"
@@ -56,21 +57,14 @@ const discover = Effect.fnUntraced(function*({ endpoints, statusOf }: Link) {
 /** If all nodes fail, these refusals of a running node say more than the absence of another. The first says most. */
 const refusals = ["NotFound", "Forbidden", "Version"] as const
 
-/**
- * Tries the nodes in order. A wrong request ends the search, but an unknown name does not: during a rolling deploy,
- * only some members have a new query.
- */
+/** Returns the first response, and the nodes with its sender first. */
 const onFirst = Effect.fnUntraced(function*<A>(
   nodes: ReadonlyArray<string>,
   request: (node: string) => Effect.Effect<A, CallApi.CallError | Unreachable>
 ) {
-  const errors: Array<CallApi.CallError | Unreachable> = []
-  for (const node of nodes) {
-    const result = yield* Effect.result(request(node))
-    if (Result.isSuccess(result)) return [result.success, Arr.dedupe([node, ...nodes])] as const
-    if (result.failure._tag === "CallError" && result.failure.reason !== "NotFound") return yield* result.failure
-    errors.push(result.failure)
-  }
+  const found = yield* MemberSearch.first(nodes, request, "CallError")
+  if (Result.isSuccess(found)) return [found.success.response, Arr.dedupe([found.success.id, ...nodes])] as const
+  const errors = [...found.failure.values()]
   const [refusal] = refusals.flatMap((refusal) => errors.filter(({ reason }) => reason === refusal))
   return yield* refusal ?? errors[0] ??
     new Unreachable({ node: "the cluster", reason: "Unlisted", detail: "no member is known" })
