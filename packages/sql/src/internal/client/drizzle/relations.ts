@@ -1,5 +1,5 @@
 /** Keeps large integers exact in relational queries, whose nested rows Drizzle would pass to `JSON.parse`. */
-import { mayHoldLargeInteger, parseExactly } from "../results/largeIntegers.ts"
+import { mayHoldLargeInteger, parseExactly } from "../values/largeIntegers.ts"
 import { unrounded } from "./rounding.ts"
 
 type Mapper = (rows: Array<Array<unknown>>, mapColumnValue?: (value: unknown) => unknown) => unknown

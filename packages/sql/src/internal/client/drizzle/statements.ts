@@ -5,7 +5,7 @@ import * as Record from "effect/Record"
 import { SqlClient } from "effect/sql"
 import { kindOf } from "../../statements/parsing/statementKind.ts"
 import { blobAsBuffer } from "../orm/buffers.ts"
-import { narrowed } from "../results/largeIntegers.ts"
+import { narrowed } from "../values/largeIntegers.ts"
 
 interface Query {
   readonly sql: string
@@ -19,7 +19,7 @@ const driverValueOf = (value: unknown): unknown => narrowed(blobAsBuffer(value))
 const resultOf = Effect.fnUntraced(function*({ method, params, sql }: Query, isRaw: boolean) {
   const statement = (yield* SqlClient.SqlClient).withoutTransforms().unsafe<Record<string, unknown>>(sql, params)
   if (method === "run") {
-    // Do not copy the result, which would count as a read of its row ID: see `client/results/lazyRowIds.ts`.
+    // Do not copy the result, which would count as a read of its row ID: see `client/values/lazyRowIds.ts`.
     const result = yield* statement.raw
     return Array.isArray(result) ? { changes: kindOf(sql) === "change" ? result.length : 0 } : result
   }

@@ -4,7 +4,7 @@
  */
 import * as Predicate from "effect/Predicate"
 import { AliasNode, IdentifierNode, type OperationNode, RawNode } from "kysely"
-import { mayHoldLargeInteger, parseExactly } from "../results/largeIntegers.ts"
+import { mayHoldLargeInteger, parseExactly } from "../values/largeIntegers.ts"
 
 const isNode = (value: unknown): value is OperationNode => Predicate.hasProperty(value, "kind")
 

@@ -1,6 +1,6 @@
 /**
  * Kysely copies `insertId` into every `InsertResult`, and plugins copy whole results. Both count as reads: see
- * `client/results/lazyRowIds.ts`. So a transaction's write builders are wrapped, and pass the ID around those
+ * `client/values/lazyRowIds.ts`. So a transaction's write builders are wrapped, and pass the ID around those
  * copies.
  */
 import {
@@ -12,7 +12,7 @@ import {
   type Transaction,
   UpdateQueryBuilder
 } from "kysely"
-import { hasLazy, withLazy } from "../results/lazyProperty.ts"
+import { hasLazy, withLazy } from "../values/lazyProperty.ts"
 
 interface Slot {
   define?: (result: InsertResult) => void

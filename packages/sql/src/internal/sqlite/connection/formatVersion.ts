@@ -5,7 +5,7 @@
  *
  * - 5 is the current version. It needs feature level 2, and adds `sqlite/versions/versionRecord.ts`,
  *   `sqlite/semantics/mathSwitch.ts` and the `content` option of FTS5. An import has version 4 until the members record
- *   their SQLite version, but has the other two from the start. Version 5 also adds `client/results/lazyRowIds.ts`.
+ *   their SQLite version, but has the other two from the start. Version 5 also adds `client/values/lazyRowIds.ts`.
  * - 4 is the version of 0.5.0.
  * - 1 is the version of 0.4.0, and of an empty database until its first command upgrades it.
  * - 2 is the version of a database that 0.5.0 has imported, until all members have connected. A version 1 database also

@@ -22,7 +22,7 @@ export interface Request {
   readonly seed: string
   /** Whether the first row of a stream is its column names. It is never encoded, so only a member can set it. */
   readonly hasHeader?: boolean
-  /** Asks for a lazy digest. It is not encoded with the statement. See `client/results/lazyRowIds.ts`. */
+  /** Asks for a lazy digest. It is not encoded with the statement. See `client/values/lazyRowIds.ts`. */
   readonly defersRowId?: boolean | undefined
 }
 

@@ -273,7 +273,7 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
     await drizzle.transaction((tx) => OtherDrizzle.runEffect(tx, sql.unsafe(insert)))
     await kysely.transaction().execute((trx) => OtherKysely.runEffect(trx, sql.unsafe(insert)))
     expect(await drain()).toBe(3)
-    const { hasLazy } = await import("../../../../src/internal/client/results/lazyProperty.ts")
+    const { hasLazy } = await import("../../../../src/internal/client/values/lazyProperty.ts")
     expect(await drizzle.transaction(async (tx) => hasLazy(await tx.run(insert)))).toBe(true)
   })
 
