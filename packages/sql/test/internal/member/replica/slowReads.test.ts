@@ -14,12 +14,12 @@ const transaction = Object.assign(new Transaction(false), { base: 5 })
 const make = Effect.map(Clock.Clock, (clock) => {
   const writer = {
     applied: 5,
-    firstUnapplied: () => 6,
+    firstUnapplied: 6,
     hasTrial: false,
     isSlow: true,
     onSlow: undefined,
     whyBlocked: () => undefined,
-    pipeline: { closeGroup: () => {}, drained: Effect.never, isEmpty: false },
+    pipeline: { closeGroup: () => {}, drained: Effect.never, flush: () => {}, isEmpty: false },
     stuck: { current: () => undefined, millis: 0, outline: undefined },
     worker: { load: 1 }
   }
