@@ -101,6 +101,15 @@ describe("§3.4 Leader election", () => {
     assert.strictEqual(Describe.state(after), "n1@1 follower last=0@0 commit=0 vote=n1 leader=n2")
   })
 
+  it("a follower that has not voted grants no vote in a term whose leader it knows", () => {
+    const [follower] = receiveMessage(node({ term: 1 }), append("n2", 1, [0, 0]))
+    // A request that follows a transfer is exempt from the check for an active leader.
+    const [after, outputs] = receiveMessage(follower, { ...requestVote("n3", 1, 0, 0), isTransfer: true })
+
+    assert.deepStrictEqual([after.leader, after.votedFor], ["n2", undefined])
+    assert.deepInclude(messages(outputs)[0], { _tag: "VoteReply", granted: false })
+  })
+
   it("a candidate that gets no responses retries later", () => {
     const candidate = flushed(campaigning(node()))[0]
     const [after, outputs] = timer(candidate)

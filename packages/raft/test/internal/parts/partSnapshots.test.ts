@@ -110,8 +110,8 @@ it.effect("no snapshot is taken while the disk of a part is ahead of the replay"
   seeded(Effect.gen(function*() {
     const taken: Array<number> = []
     const config = { snapshotEntries: 1000 }
-    const { leader, restart } = yield* MixedCluster.make({
-      ids: ["n1"],
+    // A sole node would not show this, because it also postpones snapshots while it checks its replay.
+    const { followers: [follower], leader, restart } = yield* MixedCluster.make({
       config,
       storage: (storage) => ({
         ...storage,
@@ -119,9 +119,11 @@ it.effect("no snapshot is taken while the disk of a part is ahead of the replay"
       })
     })
     yield* run(Effect.replicateEffect(leader.words.propose("a"), 10))
+    yield* run(follower!.words.read(undefined))
     config.snapshotEntries = 4
-    const { raft } = yield* restart("n1")
-    yield* run(raft.snapshot)
+    const { raft, words } = yield* restart(follower!.id)
+    yield* run(Effect.andThen(words.read(undefined), raft.snapshot))
+    assert.isNotEmpty(taken)
     assert.isAtLeast(Math.min(...taken), leader.disk.content.position.index)
   })))
 

@@ -140,6 +140,14 @@ describe("a leader", () => {
       assert.deepInclude(sent.at(-1), { _tag: "Taken", session, next: 3 })
     }))
 
+  it.effect("neither appends nor acknowledges the commands of an evicted session", () =>
+    Effect.gen(function*() {
+      const { deliver, iterate, sent, table } = yield* make()
+      table.restore(undefined)
+      deliver("n2", commands(1, 1))
+      assert.deepStrictEqual([iterate(0), sent], [0, []])
+    }))
+
   it.effect("tracks only sessions that are in the session table, however long it leads", () =>
     Effect.gen(function*() {
       const { deliver, table, sent, iterate } = yield* make()
