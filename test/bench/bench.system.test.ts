@@ -31,15 +31,9 @@ describe("the performance page", () => {
     for (const { rounds, table } of all()) assert.isAtLeast(rounds, 3, table)
   })
 
-  it("rejects results of several machines", () => {
-    assert.throws(() => Report.print(all().map((results, at) => ({ ...results, machine: `${at}` }))), /one machine/)
-  })
-
-  it("names a table that ran on the same hardware with another kernel", () => {
-    const on = (at: number) => `2 × CPU, 24 GiB, linux ${at === 0 ? 8 : 7}`
-    const page = Report.print(all().map((results, at) => ({ ...results, machine: on(at) })))
-    assert.include(page, "measured on 2 × CPU, 24 GiB.")
-    assert.lengthOf(page.split(" on linux 8."), 2)
+  it("names the machine of each table", () => {
+    const page = Report.print(all().map((results) => ({ ...results, machine: `the machine of ${results.table}` })))
+    for (const { commit, table } of all()) assert.include(page, `at commit ${commit}, on the machine of ${table}. `)
   })
 
   it("records a measured table with its commit, and keeps the other tables", async ({ onTestFinished }) => {
