@@ -91,11 +91,12 @@ it.live.each(["files", "SQLite"] as const)(
       const directory = yield* temporaryDirectory
       const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
       const nodes = yield* Effect.forEach(members, ({ id }) => start(directory, network, id, log), { concurrency: 3 })
-      const { raft, sql } = nodes[0]!
-      yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n)`
-      yield* sql`INSERT INTO t VALUES (1, 1), (2, 2)`
-      const { leader } = yield* raft.status
+      yield* nodes[0]!.sql`SELECT 1`
+      const { leader } = yield* nodes[0]!.raft.status
       const follower = nodes.find(({ id }) => id !== leader)!
+      // The follower writes, because another member would follow its writes with a sample during the restart.
+      yield* follower.sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n)`
+      yield* follower.sql`INSERT INTO t VALUES (1, 1), (2, 2)`
       const file = join(directory, `${follower.id}.db`)
       assert.strictEqual((yield* follower.sql`SELECT * FROM t`).length, 2)
       yield* follower.stop
