@@ -8,7 +8,7 @@ import * as GuardedFile from "../../../../src/internal/member/replica/guardedFil
 import * as Machine from "../../../../src/internal/member/replica/stateMachine.ts"
 import { StatementStopped } from "../../../../src/internal/statements/statementTimeout.ts"
 import { ApplyPipeline } from "../../../../src/internal/workers/applyPipeline.ts"
-import { awaitsRestore } from "../../../../src/internal/workers/stuckApply.ts"
+import { awaitsRestore } from "../../../../src/internal/workers/awaitsRestore.ts"
 import * as Writer from "../../../../src/internal/workers/writer.ts"
 import { startMember } from "../../../singleMember.ts"
 import { temporaryDirectory } from "../../../temporaryDirectory.ts"
