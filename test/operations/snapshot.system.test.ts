@@ -100,13 +100,11 @@ it.live("a snapshot larger than the memory limit is taken, sent and restored", (
     const { commit } = yield* first.status
     yield* Effect.repeat(joined.status, { schedule: Schedule.spaced(50), until: ({ applied }) => applied >= commit })
 
+    // The peak covers taking, sending and restoring the snapshot, but not the garbage of `expected`.
+    const growth = peak - before
     assert.deepStrictEqual(second.restored, expected())
     assert.strictEqual(yield* joined.read("which"), second.restored)
-    // The peak covers taking, sending and restoring the snapshot.
-    assert.isBelow(
-      peak - before,
-      memoryLimit,
-      `${Math.round((peak - before) / mebibyte)} MiB for ${size / mebibyte} MiB`
-    )
-    yield* Effect.logInfo(`${Math.round((peak - before) / mebibyte)} MiB more for a snapshot of ${size / mebibyte} MiB`)
+    const report = `${Math.round(growth / mebibyte)} MiB more for a snapshot of ${size / mebibyte} MiB`
+    assert.isBelow(growth, memoryLimit, report)
+    yield* Effect.logInfo(report)
   }).pipe(Effect.scoped, Random.withSeed("snapshot")))
