@@ -35,9 +35,10 @@ describe("whole nodes under injected faults", () => {
     }
   )
 
+  // The log fits in one segment, because opening another reads it, and that failure stops the leader too early.
   it.each(Seeds.several(2, 20))("stay safe while a leader cannot read what a member needs, seed %i", (seed) => {
     const report = run(Plan.parse(`
-      seed ${seed} nodes 3 spares 0 clients 1 until 9000 latency 1 segment 20000 snapshots 1000 kept 30 chunk 200 request 800
+      seed ${seed} nodes 3 spares 0 clients 1 until 9000 latency 1 segment 200000 snapshots 1000 kept 30 chunk 200 request 800
       at 1000 stop n3 0 for 4000
       at 2500 stop n1 0 for 50
       at 2500 stop n2 0 for 50
