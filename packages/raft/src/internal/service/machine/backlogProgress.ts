@@ -10,6 +10,7 @@
 import * as Iterable from "effect/Iterable"
 import * as Predicate from "effect/Predicate"
 import { sizeOf } from "../../schema/values/collectionBuilder.ts"
+import { namesOf, valuesOf } from "../../schema/values/fieldNames.ts"
 import { isSame, type Key } from "../../sortedMap/keyOrder.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
 import { Table } from "../../table/table.ts"
@@ -34,9 +35,9 @@ const hasNextHead = (before: object, after: object): boolean => {
   )
 }
 
-const childrenOf = (value: object): Iterable<unknown> => Predicate.isIterable(value) ? value : Object.values(value)
+const childrenOf = (value: object): Iterable<unknown> => Predicate.isIterable(value) ? value : valuesOf(value)
 
-const countChildren = (value: object): number => Predicate.isIterable(value) ? sizeOf(value) : Object.keys(value).length
+const countChildren = (value: object): number => Predicate.isIterable(value) ? sizeOf(value) : namesOf(value).length
 
 const search = (state: unknown, next: unknown): boolean => {
   const pairs: Array<readonly [unknown, unknown]> = [[state, next]]

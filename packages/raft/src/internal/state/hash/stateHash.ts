@@ -20,6 +20,7 @@ import { withoutUndeclared } from "../../schema/codec/lossless/ambiguousUnions.t
 import * as OrdinaryJson from "../../schema/codec/ordinary/ordinaryJson.ts"
 import * as CompiledParsers from "../../schema/codec/parsers/compiledParsers.ts"
 import * as UncheckedCodec from "../../schema/codec/parsers/uncheckedCodec.ts"
+import { namesOf } from "../../schema/values/fieldNames.ts"
 import { isCollection } from "../../schema/values/isCollection.ts"
 import { wrappedIn } from "../../schema/values/wrappedValues.ts"
 import { fields, inSteps, ordered, unordered, type Visit } from "./digest.ts"
@@ -68,7 +69,7 @@ const any: Visit = (value, digest) => {
   const isTransparent = Option.isOption(value) || Result.isResult(value)
   return !isTransparent && Predicate.hasProperty(value, "toJSON") && typeof value.toJSON === "function"
     ? ordered(["toJSON", value.toJSON()], anyAt, digest)
-    : fields(value, Object.keys(value), anyAt, digest)
+    : fields(value, namesOf(value), anyAt, digest)
 }
 
 const anyAt = (): Visit => any
@@ -107,11 +108,11 @@ const visitorOf = (ast: SchemaAST.AST): Visit => {
 
 const ofStruct = (
   signatures: ReadonlyArray<SchemaAST.PropertySignature>,
-  namesOf: (value: object) => ReadonlyArray<string>
+  namesIn: (value: object) => ReadonlyArray<string>
 ): Visit => {
   const visitors = new Map<PropertyKey, Visit>(signatures.map(({ name, type }) => [name, visitorOf(type)]))
   const visitOf = (name: string) => visitors.get(name) ?? any
-  return (value, digest) => fields(value, namesOf(value), visitOf, digest)
+  return (value, digest) => fields(value, namesIn(value), visitOf, digest)
 }
 
 const ofIterable = (visitAt: (index: number) => Visit): Visit => (value, digest) =>

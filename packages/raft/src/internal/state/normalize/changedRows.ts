@@ -5,10 +5,11 @@
  * does not affect other rows, so the round trip of the reduced field has the same verdict.
  */
 import * as HashMap from "effect/HashMap"
+import * as Option from "effect/Option"
 import * as SchemaAST from "effect/SchemaAST"
 import { withoutDefault, withoutOptionalKey } from "../../schema/ast/decodingDefault.ts"
 import { someOf } from "../../schema/ast/encodedOption.ts"
-import { isObject, type Of, type Shape, shapeOf } from "../../schema/ast/shape.ts"
+import { isObject, isPlain, type Of, type Shape, shapeOf } from "../../schema/ast/shape.ts"
 import { ValidMaps } from "../../schema/codec/lossless/validMaps.ts"
 import { isPlainValue } from "../../schema/values/plainData.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
@@ -100,8 +101,13 @@ const ofSortedMap = ({ indexes, key: keySchema }: Of<"Collection">, row: SchemaA
   }
 }
 
-const withFields = (value: object, fields: ReadonlyArray<readonly [PropertyKey, unknown]>): object =>
-  Object.setPrototypeOf({ ...value, ...Object.fromEntries(fields) }, Object.getPrototypeOf(value))
+const withFields = (value: object, fields: ReadonlyArray<readonly [PropertyKey, unknown]>): object => {
+  const changed = { ...value, ...Object.fromEntries(fields) }
+  // A copy of an `Option` would keep any cache that Effect has computed from its old content.
+  return !isPlain(value) && Option.isOption(value)
+    ? Option.map(value, () => Reflect.get(changed, "value"))
+    : Object.setPrototypeOf(changed, Object.getPrototypeOf(value))
+}
 
 const ofFields = (signatures: ReadonlyArray<SchemaAST.PropertySignature>): Reduce | undefined => {
   const fields = signatures.flatMap(({ name, type }) => {

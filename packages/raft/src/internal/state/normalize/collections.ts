@@ -84,8 +84,8 @@ const ofHashSet = (accept: Accept) => {
   return (before: unknown, after: HashSet.HashSet<unknown>, findings: Findings): object => {
     const keyMap = keyMapOf(after)
     if (HashMap.isHashMap(keyMap)) {
-      const copy: object = Object.create(Object.getPrototypeOf(after))
-      return Object.assign(copy, after, { keyMap: ofKeys(keyMapOf(before), keyMap, findings) })
+      // A copy of `after` would keep any cache that Effect has computed from its old content.
+      return Object.assign(HashSet.make(0), { keyMap: ofKeys(keyMapOf(before), keyMap, findings) })
     }
     const kept = HashSet.map(after, (member) => accept(undefined, member, findings))
     if (HashSet.size(kept) !== HashSet.size(after)) throw duplicate()

@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import type * as SchemaAST from "effect/SchemaAST"
 import { idOf, some } from "../../schema/ast/schemaAst.ts"
 import { canGrow, isObject } from "../../schema/ast/shape.ts"
+import { valuesOf } from "../../schema/values/fieldNames.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
 import type { Findings, WholeCopy } from "./stateRule.ts"
 
@@ -91,7 +92,7 @@ const isLarge = (value: unknown): boolean => {
     if (isMap(part)) {
       for (const [, each] of part) if (visit(each)) return true
     } else {
-      for (const each of isIterated(part) ? part : Object.values(part)) if (visit(each)) return true
+      for (const each of isIterated(part) ? part : valuesOf(part)) if (visit(each)) return true
     }
     return false
   }

@@ -26,6 +26,7 @@ import {
 } from "../../ast/schemaAst.ts"
 import { hasField, isObject, kindOf } from "../../ast/shape.ts"
 import { collectAll } from "../../values/collectionBuilder.ts"
+import { effectFieldsOf, namesOf } from "../../values/fieldNames.ts"
 import { isCollection } from "../../values/isCollection.ts"
 import { mapWrapped, wrappedIn } from "../../values/wrappedValues.ts"
 import { type Options, stackSafe } from "../parsers/stackSafe.ts"
@@ -307,10 +308,10 @@ const countFields = (ast: AST, root: unknown, counting: Counting, ids: Array<AST
       const elements = matching.flatMap(elementOf)
       for (const element of whole) visit(elements, element, `${path}.*`, areCounted)
     } else if (!ArrayBuffer.isView(whole) || (!countsValues && matching.some(mayDeclareIndexes))) {
-      const own = Object.keys(whole)
+      const own = namesOf(whole)
       for (const name of counting.readsInherited === true ? withDeclared(own, matching, whole) : own) {
         const field: unknown = Reflect.get(whole, name)
-        if (!Object.hasOwn(whole, name)) counting.onInherited?.(`${path}.${name}`)
+        if (!Object.hasOwn(whole, name) && !own.includes(name)) counting.onInherited?.(`${path}.${name}`)
         visit(matching.flatMap((type) => typesAt(type, name)), field, `${path}.${name}`, areCounted)
       }
     }
@@ -493,7 +494,7 @@ const stripParts = (types: ReadonlyArray<AST>, value: unknown, stripping: Stripp
   }
   // A struct is copied to a plain object. Its getters run on the original, which may have private fields.
   const isStruct = matching.every(({ _tag }) => _tag === "Objects")
-  const fields = withDeclared(Object.getOwnPropertyNames(value), matching, value)
+  const fields = withDeclared(effectFieldsOf(value) ?? Object.getOwnPropertyNames(value), matching, value)
     .filter((name) => keeps(typesOf(name), Reflect.get(value, name), stripping))
     .map((name) => [name, {
       value: strip(typesOf(name), Reflect.get(value, name), stripping),
