@@ -6,7 +6,7 @@ import { basename, join } from "node:path"
 import { copyPrograms, pack, releases, releasesSince } from "../released/Release.ts"
 
 const inRaftNode = (...names: ReadonlyArray<string>) =>
-  [...names, "pastClock.ts", "runWriter.ts"].map((name) => `raftNode/${name}`)
+  [...names, "pastClock.ts", "printResult.ts", "runWriter.ts"].map((name) => `raftNode/${name}`)
 
 /** Each writer with the files that it imports or runs, and the first version on which it runs. */
 const writers = [
@@ -15,7 +15,9 @@ const writers = [
   { since: "0.6.0", writer: "raftNode/NodeWriter.ts", files: inRaftNode("StoredApp.ts", "StoredMain.ts") },
   { since: "0.7.0", writer: "raftNode/CrashWriter.ts", files: inRaftNode("CrashingWork.ts") },
   { since: "0.8.0", writer: "raftNode/TableWriter.ts", files: inRaftNode("StoredTables.ts") },
-  { since: "0.9.0", writer: "raftNode/DateWriter.ts", files: inRaftNode("StoredDates.ts") }
+  { since: "0.9.0", writer: "raftNode/DateWriter.ts", files: inRaftNode("StoredDates.ts") },
+  { since: "0.10.0", writer: "raftNode/MigrationWriter.ts", files: inRaftNode("StoredMigrations.ts") },
+  { since: "0.10.0", writer: "raftNode/PodWriter.ts", files: inRaftNode("StoredPods.ts") }
 ]
 
 const release = releases.find((each) => each === process.argv[2])

@@ -1,6 +1,6 @@
 /** Runs a program of this folder that writes data for an archive. */
 import { spawnSync } from "node:child_process"
-import { globSync, mkdirSync, rmSync } from "node:fs"
+import { globSync, mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 type Command = readonly [program: string, ...args: ReadonlyArray<string>]
@@ -16,4 +16,21 @@ export const runWriter = (cwd: string, [program, ...args]: Command, expected: 0 
   if ((signal ?? status) !== expected) throw new Error(`${program} ${args.join(" ")} ended with ${signal ?? status}`)
   for (const socket of globSync("*.sock", { cwd })) rmSync(join(cwd, socket))
   return stdout
+}
+
+type Runs = ReadonlyArray<ReadonlyArray<string>>
+
+/**
+ * Runs a program in each of these subfolders of the writer's target, once for each list of arguments, and with its clock
+ * in the past. The last output is kept in `printed.json`.
+ */
+export const writeRuns = (program: string, folders: Readonly<Record<string, Runs>>): void => {
+  const [target = ""] = process.argv.slice(2)
+  for (const [name, runs] of Object.entries(folders)) {
+    const folder = join(target, name)
+    for (const args of runs) {
+      const printed = runWriter(folder, [program, ...args, "past"], args.includes("killed") ? "SIGKILL" : 0)
+      writeFileSync(join(folder, "printed.json"), printed)
+    }
+  }
 }
