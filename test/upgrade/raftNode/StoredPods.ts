@@ -1,6 +1,6 @@
 /**
- * Three pods with SQL and automatic membership in the working directory: `StoredPods.ts [past] [replace] [killed]`. Each
- * pod inserts rows, and the program prints what each pod reports. It runs on 0.10.0 and later.
+ * Three pods with SQL and automatic membership in the working directory: `StoredPods.ts [past] [replace] [killed]`.
+ * Each pod inserts rows, and the program prints what each pod reports. It runs on 0.10.0 and later.
  *
  * `pod-1` keeps its log in a `SqliteStorage`. With `replace`, the first two pods write a backup, and `pod-2` then loses
  * its volume, which is kept as `lost`.

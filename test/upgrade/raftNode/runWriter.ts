@@ -21,8 +21,8 @@ export const runWriter = (cwd: string, [program, ...args]: Command, expected: 0 
 type Runs = ReadonlyArray<ReadonlyArray<string>>
 
 /**
- * Runs a program in each of these subfolders of the writer's target, once for each list of arguments, and with its clock
- * in the past. The last output is kept in `printed.json`.
+ * Runs a program in each of these subfolders of the writer's target, once for each list of arguments, and with its
+ * clock in the past. The last output is kept in `printed.json`.
  */
 export const writeRuns = (program: string, folders: Readonly<Record<string, Runs>>): void => {
   const [target = ""] = process.argv.slice(2)
