@@ -3,6 +3,7 @@ import { Context, Effect, Fiber, Schedule, Schema } from "effect"
 import { TestClock } from "effect/testing"
 import { capacity } from "../../../../src/internal/schema/defaults/failedRuns.ts"
 import * as PayloadDefaults from "../../../../src/internal/schema/defaults/payloadDefaults.ts"
+import { Busy, NotLeader, Unknown } from "../../../../src/RaftError.ts"
 
 type Call = Effect.Effect<unknown, unknown>
 
@@ -111,4 +112,54 @@ it.effect("an effect drops its oldest failed run when it is full", () =>
     for (let caller = 2; caller <= capacity; caller++) yield* start(caller, Effect.catch(call, () => Effect.never))
     yield* TestClock.adjust(3)
     assert.deepStrictEqual(sent.slice(0, 2), [[0, capacity + 1], [1, 1]])
+  }))
+
+const unknown = new Unknown({ position: undefined })
+
+/** The first run fails with `Unknown`, and the second with `next`. */
+const unknownThen = (next: unknown) => {
+  const errors = [unknown, next]
+  return makeCall(Effect.suspend(() => Effect.fail(errors.shift())))
+}
+
+const inOwnFiber = (call: Call): Call => Effect.flatMap(Effect.forkChild(call), Fiber.join)
+
+describe.each([unknown, new NotLeader({ leader: undefined }), new Busy({ retryAfter: 1 })])(
+  "after Unknown and then $_tag, an attempt in a new fiber resends the ID",
+  (next) => {
+    it.effect.each<[string, (call: Call) => Call]>([
+      ["in a loop around a timeout", (call) => looped(timed(call), 1)],
+      ["in a loop around a fork", (call) => looped(inOwnFiber(call), 1)],
+      ["within two schedules", (call) => retried(Effect.retry(timed(call), { times: 0 }))],
+      ["if the schedule skips a step, as when a lock is busy", (call) => {
+        let attempts = 0
+        return retried(Effect.suspend(() => attempts++ % 2 === 0 ? timed(call) : Effect.fail("no lock")))
+      }]
+    ])("%s", ([, retry]) =>
+      Effect.gen(function*() {
+        const { call, sent } = unknownThen(next)
+        yield* start(0, retry(call))
+        yield* TestClock.adjust(200)
+        assert.deepStrictEqual(sent, [[0, 0, 0]])
+      }))
+
+    it("in another runPromise", async () => {
+      const { call, sent } = unknownThen(next)
+      for (let run = 0; run < 4; run++) await Effect.runPromiseExit(call)
+      assert.deepStrictEqual(sent, [[0, 0, 0, 1]])
+    })
+  }
+)
+
+it("an ID that a handler has rejected is not left to another runPromise", async () => {
+  const { call, sent } = unknownThen("Exists")
+  for (let run = 0; run < 3; run++) await Effect.runPromiseExit(call)
+  assert.deepStrictEqual(sent, [[0, 0, 1]])
+})
+
+it.effect("an effect that serves several requests leaves no ID to the next one after Unknown", () =>
+  Effect.gen(function*() {
+    const { call, sent } = makeCall(Caller.use((caller) => caller === 0 ? Effect.void : Effect.fail(unknown)))
+    for (const caller of [0, 1, 2]) yield* Fiber.await(yield* start(caller, call))
+    assert.deepStrictEqual(sent, [[0], [1], [2]])
   }))
