@@ -92,6 +92,19 @@ scenario("reports a row that stays due while other rows expire", { release: keep
   assert.include(yield* alarmsOf(n1), "onDue keeps running")
 })
 
+const stamping = releaseOf({
+  onDue: (state, now) => ({ ...state, open: state.open.map((until) => Math.max(until, now)) })
+})
+
+scenario("retries each second if onDue moves a row's deadline to the present", { release: stamping }, function*(n1) {
+  yield* Effect.all([n1.list(100), Effect.sleep(2000)])
+  const { last } = yield* n1.status
+  yield* Effect.sleep(5000)
+  assert.isAtMost((yield* n1.status).last - last, 12)
+  yield* Effect.sleep(30_000)
+  assert.include(yield* alarmsOf(n1), "onDue keeps running")
+})
+
 const oneByOne = releaseOf({ onDue: (state) => ({ ...state, open: state.open.slice(1) }) })
 
 scenario(
