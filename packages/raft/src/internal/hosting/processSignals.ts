@@ -5,7 +5,8 @@
  *   election. It is treated as SIGTERM if the application listens for SIGTERM.
  * - The application's HTTP server closes before the Raft node, and would wait for busy keep-alive connections.
  *   `HttpServers` closes them.
- * - A log line to a closed pipe would crash the shutdown. `ClosedPipes` discards it.
+ * - Ctrl-C also ends the `tee` that reads the output, and a log line would then crash the shutdown. After a signal,
+ *   `ClosedPipes` discards that line. Before one, a closed pipe ends the process, as `node app.ts | head` needs.
  *
  * The hooks need Node or a runtime with the same APIs, and do nothing elsewhere.
  */
@@ -16,16 +17,14 @@ import * as ClosedPipes from "../../shared/ClosedPipes.ts"
 import * as HttpServers from "../../shared/HttpServers.ts"
 import * as PackageCopies from "../../shared/PackageCopies.ts"
 import * as ExitCodes from "../lifecycle/exitCodes.ts"
+import * as SignalObserver from "./signalObserver.ts"
 
-interface Process {
+interface Process extends SignalObserver.Emitter {
   exitCode?: number | string | null | undefined
   readonly pid: number
   readonly exit: (code: number) => void
   readonly kill: (pid: number, signal: string) => unknown
-  readonly on: (event: string, listener: () => void) => unknown
-  readonly off: (event: string, listener: () => void) => unknown
   readonly emit: (event: string, signal: string) => boolean
-  readonly listenerCount: (event: string) => number
   readonly getBuiltinModule?: (name: string) => unknown
 }
 
@@ -39,6 +38,7 @@ const builtin = (host: Process, module: string, field: string): unknown => {
 
 /** Handles SIGHUP as SIGTERM, or falls back to the default action if SIGTERM has no listener. */
 const onSighup = (): void => {
+  ClosedPipes.tolerate()
   // Do nothing if the application handles SIGHUP itself, for example to reload its configuration.
   if (process === undefined || process.listenerCount("SIGHUP") > 1) return
   if (process.listenerCount("SIGTERM") > 0) {
@@ -53,15 +53,18 @@ const onSighup = (): void => {
 /** Counts the nodes in this process, which share the listeners. A second SIGHUP listener would disable both. */
 const makeHooks = (host: Process) => {
   let nodes = 0
+  const observers = ["SIGINT", "SIGTERM"].map((signal) => SignalObserver.make(host, signal, ClosedPipes.tolerate))
   return {
     acquire: (): void => {
       if (++nodes > 1) return
       host.on("SIGHUP", onSighup)
+      for (const observer of observers) observer.start()
       HttpServers.ofProcess().watch()
     },
     release: (): void => {
       if (--nodes > 0) return
       host.off("SIGHUP", onSighup)
+      for (const observer of observers) observer.stop()
       HttpServers.ofProcess().unwatch()
     }
   }
@@ -70,7 +73,6 @@ const makeHooks = (host: Process) => {
 /** Installs the hooks until the scope closes. */
 export const install: Effect.Effect<void, never, Scope.Scope> = Effect.suspend(() => {
   if (typeof process === "undefined") return Effect.void
-  ClosedPipes.tolerate()
   const { acquire, release } = PackageCopies.stateOf(process, "shutdownHooks", () => makeHooks(process))
   return Effect.acquireRelease(Effect.sync(acquire), () => Effect.sync(release))
 })
