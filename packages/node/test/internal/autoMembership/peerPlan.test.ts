@@ -61,6 +61,16 @@ describe("join", () => {
     assert.strictEqual(PeerPlan.join(viewOf([member("a", "a"), c]), self("c"))._tag, "Provisional")
   })
 
+  it("does not wait for the list of a member that an operator manages", () => {
+    assert.strictEqual(PeerPlan.join(viewOf([a, b, c, member("w", "")]), self("c"))._tag, "Joined")
+  })
+
+  it("replaces a silent learner in one step, and keeps its other metadata", () => {
+    const inZone = (each: Membership.Member) => ({ ...each, metadata: { ...each.metadata, zone: "east" } })
+    const view = viewOf([a, b, inZone(c)], { learners: ["c"], silent: ["c"] })
+    assert.deepStrictEqual(PeerPlan.join(view, self(second)), replace([a, b, inZone(member(second))], "a", "b"))
+  })
+
   it("does not cancel a replacement that is catching up", () => {
     const view = viewOf([a, b, c, member(second)], { promoting: [second], silent: ["c"] })
     assert.deepStrictEqual(PeerPlan.join(view, self("d", "abcd")), JoinStage.Queued({ behind: [second] }))
@@ -86,6 +96,9 @@ describe("resize", () => {
   it.each([
     ["the cluster is settled", viewOf([a, b, c])],
     ["a listed member is silent", viewOf([a, b, c], { silent: ["c"] })],
+    ["a successor has taken its name's place", viewOf([a, b, member(second)])],
+    ["only a silent member lists exactly the others", viewOf([a, b, member("c", "ab")], { silent: ["c"] })],
+    ["a member without a list responds", viewOf([a, b, c, member("w", "")])],
     ["a list has a typo", viewOf([a, b, member("c", "abx")])],
     ["a listed node has not joined", viewOf([member("a", "a"), b], { learners: ["b"] })],
     ["new voters are catching up", viewOf([a, b, c], { promoting: ["b", "c"] })],
@@ -99,6 +112,16 @@ describe("resize", () => {
   it("promotes new members together, although the leader has the old list", () => {
     const members = [member("a", "a"), b, c]
     assert.deepStrictEqual(PeerPlan.resize(viewOf(members, { learners: ["b", "c"] })), replace(members, "a", "b", "c"))
+  })
+
+  it("promotes a member whose ID has a disk suffix", () => {
+    const members = [a, b, member(second)]
+    assert.deepStrictEqual(PeerPlan.resize(viewOf(members, { learners: [second] })), replace(members, "a", "b", second))
+  })
+
+  it("removes a silent member that only silent members list", () => {
+    const view = viewOf([a, b, c, member("d", "abcd")], { silent: ["d"] })
+    assert.deepStrictEqual(PeerPlan.resize(view), replace([a, b, c], "a", "b", "c"))
   })
 
   it("keeps an unlisted member as a learner while it responds, and then removes it", () => {
