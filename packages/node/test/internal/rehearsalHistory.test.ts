@@ -1,4 +1,4 @@
-import { assert, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { merge } from "../../src/internal/rehearsalHistory.ts"
 
 it("counts a handler that only the replay from the current snapshot reaches", () => {
@@ -19,4 +19,42 @@ it("keeps the notes on the current state, except those that the longer replay ou
   const skipped = "1,200 calls of SQL did not run."
   const report = merge({ ...clean, unchecked: [...outdated, suspect] }, { ...clean, unchecked: [skipped] })
   assert.deepStrictEqual(report.unchecked, [skipped, suspect])
+})
+
+describe("the problems of the two replays", () => {
+  const problem = (kind: string, count = 1, service = "Shop") => ({
+    kind,
+    service,
+    summary: kind,
+    count,
+    example: "",
+    advice: ""
+  })
+  const reportOf = (...problems: Array<ReturnType<typeof problem>>) => ({
+    problems,
+    rollback: { isPossible: true },
+    restoreMillis: 0,
+    compared: [],
+    unchecked: []
+  })
+
+  it.each(["PayloadRejected", "UndeclaredEdit", "NewVersionFails"])("keep %s from either one, once", (kind) => {
+    const [few, many, elsewhere] = [problem(kind), problem(kind, 9), problem(kind, 1, "Stock")]
+    assert.deepStrictEqual(merge(reportOf(), reportOf(many)).problems, [many])
+    assert.deepStrictEqual(merge(reportOf(few), reportOf(problem("x"))).problems, [few])
+    assert.deepStrictEqual(merge(reportOf(few, elsewhere), reportOf(many)).problems, [elsewhere, many])
+    assert.lengthOf(merge(reportOf({ ...few, summary: "another handler" }), reportOf(many)).problems, 2)
+  })
+
+  it("take those of the state from the current snapshot", () => {
+    const [rows, edit] = [problem("InvalidRows"), problem("UndeclaredEdit")]
+    assert.deepStrictEqual(merge(reportOf(rows), reportOf(problem("InvalidRows", 9), edit)).problems, [rows, edit])
+    assert.deepStrictEqual(merge(reportOf(), reportOf(rows, edit)).problems, [])
+  })
+
+  it("allow a rollback only if both do, and report the restore of the current snapshot", () => {
+    const blocked = { ...reportOf(), rollback: { isPossible: false }, restoreMillis: 7 }
+    assert.deepStrictEqual(merge(blocked, reportOf()), blocked)
+    assert.deepStrictEqual(merge(reportOf(), blocked), { ...blocked, restoreMillis: 0 })
+  })
 })

@@ -1,32 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Redacted, Result, Schema, Stream } from "effect"
+import { Effect, Redacted, Result, Schema } from "effect"
 import { Migration, Replicated, Table } from "effect-raft"
-import * as Entries from "../../src/Entries.ts"
-import { type EntryMetadata, rowOf } from "../../src/internal/commands/entryFormat.ts"
-import { capabilities } from "../../src/internal/service/legacy/capabilities.ts"
-import * as Rehearse from "../../src/shared/Rehearse.ts"
-import * as Text from "../../src/shared/Text.ts"
-
-const call = (name: string, payload = {}): EntryMetadata => ({ command: Text.encode(JSON.stringify([name, payload])) })
-const enable = (...names: Array<string>) => ({ agreed: [...capabilities, "effect-raft/first app/Shop", ...names] })
-
-type Layer = Replicated.NodeLayer<never>
-
-const rehearse = (before: Layer, after: Layer, log: ReadonlyArray<EntryMetadata>, state?: unknown) => {
-  const entries = log.map((each, at) => ({ first: at + 2, runs: [{ start: at + 2, term: 1 }], ...rowOf(each) }))
-  return Rehearse.run([before], [after], {
-    snapshot: state === undefined ? undefined : { index: 0, bytes: Stream.succeed(Text.encode(JSON.stringify(state))) },
-    entries: Stream.succeed(Entries.concat([Entries.noop(1, 1), ...entries])),
-    last: log.length + 1
-  })
-}
-
-const found = ({ problems }: Rehearse.Report) => problems.map(({ count, kind }) => `${kind} ${count}`)
-const blamed = ({ problems }: Rehearse.Report) => problems.map(({ summary }) => summary.split(" ")[0])
-
-const boom = (text = "boom"): never => {
-  throw new Error(text)
-}
+import { blamed, boom, call, enable, found, type Layer, rehearse } from "../fixtures/RehearsedLog.ts"
 
 const same = (n: number) => n
 const order = { id: Schema.Int, price: Schema.Int }
@@ -36,6 +11,7 @@ const deployed = {
   sum: same,
   reply: same,
   fee: same,
+  deadline: same,
   index: (_price: number, id: number) => id,
   max: 1000,
   total: 0,
@@ -45,7 +21,7 @@ const deployed = {
 }
 
 const shop = (edits: Partial<typeof deployed> & { readonly toDates?: () => never } = {}): Layer => {
-  const { dueVersion, fee, hasPrevious, id, index, max, price, reply, sum, toDates, total, version } = {
+  const { deadline, dueVersion, fee, hasPrevious, id, index, max, price, reply, sum, toDates, total, version } = {
     ...deployed,
     ...edits
   }
@@ -73,7 +49,7 @@ const shop = (edits: Partial<typeof deployed> & { readonly toDates?: () => never
       undefined
     ] as const
   const timed = (feeOf: typeof same) => ({
-    due: (state: State) => state.at,
+    due: (state: State) => deadline(state.at),
     onDue: (state: State, now: number) => ({ ...state, total: state.total + feeOf(1), at: now + 10 })
   })
   return Shop.toLayer(
@@ -109,6 +85,7 @@ describe("handlers", () => {
     { edits: { price: more }, handlers: ["Order"] },
     { edits: { price: () => boom() }, handlers: ["Order"] },
     { edits: { fee: more }, handlers: ["onDue"] },
+    { edits: { deadline: (at: number) => at + 20 }, handlers: ["onDue"] },
     { edits: { reply: more }, handlers: ["Sum"] },
     { edits: { price: more, sum: more }, handlers: ["Order", "Sum"] }
   ])(
@@ -118,6 +95,12 @@ describe("handlers", () => {
         assert.deepStrictEqual(blamed(report), handlers.map((name) => `app/Shop.${name}`))
       })
   )
+
+  it.effect("compares a deadline that only the new version finds due", () =>
+    Effect.gen(function*() {
+      const report = yield* rehearse(shop(), shop({ deadline: (at) => at - 6 }), [log[0]!, { time: 5 }, ...orders])
+      assert.deepStrictEqual(blamed(report), ["app/Shop.onDue"])
+    }))
 
   it.effect.each([true, false])(
     "passes declared edits, and finds a later one (previous: %s)",
