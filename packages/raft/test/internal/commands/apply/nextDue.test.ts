@@ -62,6 +62,13 @@ describe("the next due time of a state", () => {
     assert.strictEqual(change.pausedUntil, 7000 + pause)
   })
 
+  it("pauses only for a change that is still due after a call", () => {
+    const change = new NextDue({ now: () => 7000 })
+    change.after(500, undefined, () => 400)
+    change.after(500, { deadline: 300, millis: 40 }, () => 501)
+    assert.isBelow(change.pausedUntil, 7000)
+  })
+
   it("is that of a healthy service beside a stuck one", () => {
     const change = new NextDue({ now: () => 0 }, [{ nextUsefulCall: Infinity }, { nextUsefulCall: 600 }])
     assert.strictEqual(change.after(500, { deadline: 400, millis: 0 }, () => 400), 600)

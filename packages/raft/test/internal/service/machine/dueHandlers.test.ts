@@ -3,8 +3,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Random, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
+import { withoutNode } from "../../../../src/internal/clocks/calendar.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
-import { DueHandlers } from "../../../../src/internal/service/machine/dueHandlers.ts"
+import { DueHandlers, type Options } from "../../../../src/internal/service/machine/dueHandlers.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import * as TypedNodes from "../../../clusters/TypedNodes.ts"
 import { settle } from "../../../fixtures/VirtualTime.ts"
@@ -118,4 +119,74 @@ it("an earlier warning about onDue does not hide its exception", () => {
   })
   for (const state of [1, 5, 1, 5]) changes.change(state, 0, [])
   assert.strictEqual(lines, 2)
+})
+
+/** Version 1 of the functions, on a queue of deadlines. */
+const agreed = ["app/Counter+due"]
+const first = (state: unknown): number => Object(state)[0] ?? Infinity
+const handlersOf = (options: Partial<Options>) =>
+  new DueHandlers({ id: "app/Counter", rules: rulesOf(Schema.Any), due: first, onDue: fail, log: () => {}, ...options })
+
+describe("a call of onDue for the deadline 10 at the time 100", () => {
+  const call = (onDue: () => unknown) => {
+    const [handlers, state] = [handlersOf({ onDue }), [10, 10]]
+    let reports = 0
+    handlers.onProblem = () => void reports++
+    handlers.dueOf(state, agreed)
+    handlers.change(state, 100, agreed)
+    const { futileCalls, nextUsefulCall } = handlers
+    return { handlers, outcome: [handlers.problemAt(100)?.kind, futileCalls, reports, nextUsefulCall] }
+  }
+
+  it.each([
+    ["moves the deadline to the future", [101, 10], 101],
+    ["moves it to a later time in the past", [11, 10], 11],
+    ["consumes a part of a backlog", [10], 10]
+  ])("makes progress if it %s", (_, next, at) => assert.deepEqual(call(() => next).outcome, [undefined, 0, 0, at]))
+
+  it.each([
+    ["leaves the deadline", () => [10, 11], "NoProgress"],
+    ["moves it back", () => [9, 10], "NoProgress"],
+    ["moves it to the present", () => [100, 10], "NoProgress"],
+    ["throws", fail, "OnDueFails"]
+  ])("is futile if it %s", (_, onDue, kind) => assert.deepEqual<unknown>(call(onDue).outcome, [kind, 1, 1, Infinity]))
+
+  it("is no problem any more once a command has removed that deadline, or a later call succeeds", () => {
+    const results = [[10, 10], [20, 10]]
+    const { handlers } = call(() => results.shift())
+    handlers.dueOf([500], agreed)
+    assert.deepEqual([handlers.problemAt(100), handlers.nextUsefulCall, handlers.overdueAt(100)], [undefined, 500, 0])
+    handlers.dueOf([10, 10], agreed)
+    assert.deepEqual([handlers.problemAt(100)?.kind, handlers.overdueAt(100)], ["NoProgress", 90])
+    handlers.change([10, 10], 100, agreed)
+    assert.deepEqual([handlers.problemAt(100), handlers.nextUsefulCall], [undefined, 20])
+  })
+})
+
+it.each([fail, () => Number.NaN])("a failing due is a problem until it succeeds for another state (%#)", (failure) => {
+  const handlers = handlersOf({ due: (state) => state === "bad" ? failure() : 7 })
+  let reports = 0
+  handlers.onProblem = () => void reports++
+  assert.deepEqual([handlers.dueOf("bad", agreed), handlers.problemAt(0)?.kind, reports], [Infinity, "DueFails", 1])
+  assert.deepEqual([handlers.dueOf("good", agreed), handlers.problemAt(0), reports], [7, undefined, 1])
+})
+
+it("only the version that the log names runs, even for an unchanged state", () => {
+  const versionOf = (version: number) => ({ due: () => version, onDue: () => version })
+  const handlers = handlersOf({ ...versionOf(3), dueVersion: 3, previousDue: versionOf(2) })
+  const logged = (version: number) => [`app/Counter+due@${version}`]
+  assert.deepEqual([2, 3, 4, 2, 1].map((each) => handlers.dueOf(0, logged(each))), [2, 3, Infinity, 2, Infinity])
+  assert.deepEqual([2, 3].map((each) => handlers.change(0, 9, logged(each))), [2, 3])
+})
+
+it("a service with dates receives dates, and reports cluster times", () => {
+  const calendar = {
+    source: { ...withoutNode, logged: { index: 1, offset: 5000, floor: 0 } },
+    serviceOf: () => undefined,
+    unconverted: new Set<string>()
+  }
+  const handlers = handlersOf({ calendar, onDue: (state, now) => [first(state), now] })
+  assert.deepEqual([handlers.dueOf([5010], agreed), handlers.nextUsefulCall, handlers.overdueAt(100)], [10, 10, 90])
+  assert.deepEqual(handlers.change([5010], 100, agreed), [5010, 5100])
+  assert.strictEqual(handlers.problemAt(100)?.kind, "NoProgress")
 })
