@@ -175,6 +175,12 @@ describe("several services", () => {
       assert.deepStrictEqual(blamed(yield* rehearse([shop, stock], [shop, edited], log)), ["app/Stock.Edit"])
     }))
 
+  it.effect("receive their own commands in another order", () =>
+    Effect.map(rehearse([shop, stock], [stock, shop], log), (report) => {
+      assert.deepStrictEqual(found(report), [])
+      assert.deepStrictEqual(report.compared.map(({ handler }) => handler), ["app/Shop.Edit", "app/Stock.Edit"])
+    }))
+
   it.effect("may lose a service only if it is unused or retired", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(found(yield* rehearse([shop, stock], shop, log.slice(0, 2))), [])

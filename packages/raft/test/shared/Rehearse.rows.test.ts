@@ -105,6 +105,16 @@ describe("a report hides a secret", () => {
       )
     }))
 
+  it.effect("that a migration quotes from a state in the middle of the log", () =>
+    Effect.gen(function*() {
+      const set = (_: unknown, n: number) =>
+        HashMap.fromIterable(n === 0 ? [] : [[1, { token: Redacted.make(secret) }]])
+      const migration = Replicated.migrateFrom(Users, (all) => HashMap.isEmpty(all) ? all : reveal(all))
+      const before = service(Users, HashMap.empty(), { edit: set })
+      const after = service(Users, HashMap.empty(), { migrations: [migration] })
+      assertHidden(yield* rehearse(before, after, [enable(), edit(1), edit(0)]))
+    }))
+
   it.effect("that an index or a check quotes", () =>
     Effect.gen(function*() {
       const User = Struct({ token: Secret })

@@ -139,6 +139,26 @@ describe("a new state schema", () => {
       assert.isFalse((yield* rehearse(before, after, [enable("app/Shop+due")])).rollback.isPossible)
     }))
 
+  it.effect("may rename a field twice, and the field around it", () =>
+    Effect.gen(function*() {
+      const before = service(Struct({ rows: Old }), { rows: [] }, { edit: (_, n) => ({ rows: [{ n }] }) })
+      const after = (offset: number) =>
+        service(
+          Struct({ all: Schema.Array(Struct({ k: Int })) }),
+          { all: [] },
+          {
+            edit: (_, n) => ({ all: [{ k: n + offset }] }),
+            migrations: [
+              Migration.rename("rows.n", "m"),
+              Migration.rename("rows", "all"),
+              Migration.rename("all.m", "k")
+            ]
+          }
+        )
+      assert.deepStrictEqual(found(yield* rehearse(before, after(0), log)), [])
+      assert.deepStrictEqual(found(yield* rehearse(before, after(1), log)), ["UndeclaredEdit 2"])
+    }))
+
   it.effect("is reported if it drops a table that the log has filled", () =>
     Effect.gen(function*() {
       const before = service(
@@ -184,7 +204,7 @@ describe("a migration that computes a field", () => {
   )
   const toCents = (name: string) => Migration.set(name, Int, { row: { euros: Int } }, ({ euros }) => 100 * euros)
   const migrations = {
-    "set and remove": [toCents("cents"), Migration.remove("euros")],
+    "set and remove": [Migration.all([toCents("cents"), Migration.remove("euros")])],
     "set and rename": [toCents("euros"), Migration.rename("euros", "cents")],
     convert: [Migration.convert(Old, New, ({ calls, euros }) => ({ calls, cents: 100 * euros }))]
   }
