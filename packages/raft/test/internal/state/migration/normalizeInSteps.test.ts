@@ -1,6 +1,6 @@
 /** Compares normalization in steps with the rule itself. */
 import { assert, describe, it } from "@effect/vitest"
-import { DateTime, Effect, HashMap, HashSet, Option, Schema } from "effect"
+import { DateTime, Effect, HashMap, HashSet, Option, Result, Schema } from "effect"
 import * as Table from "effect-raft/Table"
 import { withoutPauses } from "../../../../src/internal/primitives/withoutPauses.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
@@ -64,8 +64,29 @@ describe("normalization in steps", () => {
     })
   }
 
+  const Id = Schema.Struct({ id: Schema.Int })
+  const plain = rows.map(({ id }) => ({ id }))
+  it.each<readonly [string, Codec, unknown]>([
+    ["a check on a whole array", Schema.Array(Id).check(Schema.isMaxLength(9)), plain],
+    ["a check on the last row", Schema.Array(Id), [...plain, { id: 0.5 }]],
+    ["a record key", Schema.Record(Schema.Int, Id), { ...plain, "007": { id: 7 } }],
+    ["a missing element", Schema.Tuple([Schema.Array(Id), Id]), [plain]],
+    ["an extra element", Schema.Tuple([Schema.Array(Id)]), [plain, 1]],
+    ["the class of a record", Schema.Record(Schema.String, Id), new Map(plain.entries())]
+  ])("finds what the rule finds about %s", (_, schema, value) => {
+    const codecs = Codecs.make({ state: schema, commands: {} })
+    const outcomeOf = (run: (findings: { invalid: string | undefined }) => unknown) => {
+      const findings = { invalid: undefined }
+      const result = Result.try(() => run(findings))
+      return Result.isFailure(result) ? String(result.failure) : [result.success, findings.invalid !== undefined]
+    }
+    assert.deepStrictEqual(
+      outcomeOf((findings) => withoutPauses(normalize(codecs.stateAst, value, findings))),
+      outcomeOf((findings) => codecs.rules.normalized(undefined, value, findings))
+    )
+  })
+
   it("throws the rule's first error", () => {
-    const Id = Schema.Struct({ id: Schema.Int })
     const { ast } = Schema.Struct({ name: Schema.String, ids: Schema.ReadonlySet(Id), byId: Schema.HashSet(Id) })
     const run = (state: object) => () => withoutPauses(normalize(ast, state, { invalid: undefined }))
     const ids = new Set([...rows, {}])
