@@ -10,6 +10,7 @@ import { RaftNode } from "@effect-raft/node"
 import { DateTime, Effect, Layer, Logger, Schedule, Schema } from "effect"
 import { Raft, RaftConfig, Replicated, Table } from "effect-raft"
 import { moveClockToPast } from "./pastClock.ts"
+import { printResult } from "./printResult.ts"
 
 const [chosen = "", ...flags] = process.argv.slice(2)
 if (flags.includes("past")) moveClockToPast()
@@ -95,15 +96,11 @@ const programOf = <A>(
   })
   const node = RaftNode.layer([layer], { directory: "data", listen: "unix:n1.sock" })
   const main = program.pipe(
-    Effect.tap(print),
-    Effect.tap(() => Effect.sync(() => flags.includes("killed") && process.kill(process.pid, "SIGKILL"))),
+    Effect.tap((printed) => printResult(printed, flags.includes("killed"))),
     Effect.provide(Layer.provide(node, RaftConfig.layer({ entriesKept: 2, requestTimeout: 60_000 })))
   )
   return { layer, main }
 }
-
-const print = (printed: Printed) =>
-  Effect.callback<void>((resume) => void process.stdout.write(JSON.stringify(printed), () => resume(Effect.void)))
 
 export const deployOf = (deploy: string) =>
   deploy === "1"

@@ -86,9 +86,9 @@ const programOf = <A>(
     },
     { migrations }
   )
+  const all = Effect.flatMap(Market.use((market) => market.All()), Schema.encodeEffect(Schema.toCodecJson(state)))
   const program = Effect.gen(function*() {
     const [raft, market] = [yield* Raft.Raft, yield* Market]
-    const all = Effect.flatMap(market.All(), Schema.encodeEffect(Schema.toCodecJson(state)))
     const before = yield* all
     // The snapshot has a table of several tree nodes, and the log has further commands.
     yield* market.List({ count: 100 })
@@ -102,7 +102,7 @@ const programOf = <A>(
   })
   const node = RaftNode.layer([layer], { directory: "data", listen: "unix:n1.sock" })
   const config = RaftConfig.layer({ entriesKept: 2, requestTimeout: 60_000 })
-  return { layer, main: Effect.provide(program, Layer.provide(node, config)) }
+  return { all, layer, main: Effect.provide(program, Layer.provide(node, config)) }
 }
 
 const first = () =>
@@ -124,7 +124,7 @@ const second = () =>
     }
   )
 
-const third = () =>
+export const third = () =>
   programOf(
     Schema.Struct({ site: Schema.String, listings: Third }),
     { site, listings: Table.empty(Third) },
@@ -137,8 +137,7 @@ const third = () =>
     }
   )
 
-export const deployOf = (deploy: string) => deploy === "1" ? first() : deploy === "2" ? second() : third()
-
 if (import.meta.main) {
-  await deployOf(chosen).main.pipe(Effect.provideService(Logger.LogToStderr, true), Effect.runPromise)
+  const { main } = chosen === "1" ? first() : chosen === "2" ? second() : third()
+  await main.pipe(Effect.provideService(Logger.LogToStderr, true), Effect.runPromise)
 }

@@ -1,9 +1,10 @@
 /**
- * Three pods with SQL and automatic membership in the working directory: `StoredPods.ts [past] [replace] [killed]`.
- * Each pod inserts rows, and the program prints what each pod reports. It runs on 0.10.0 and later.
+ * Three pods with SQL and automatic membership in the working directory:
+ * `StoredPods.ts [past] [replace] [killed] [waits]`. Each pod inserts rows, and the program prints what each pod
+ * reports. It runs on 0.10.0 and later.
  *
  * `pod-1` keeps its log in a `SqliteStorage`. With `replace`, the first two pods write a backup, and `pod-2` then loses
- * its volume, which is kept as `lost`.
+ * its volume, which is kept as `lost`. With `waits`, the pods run until the program's input ends.
  */
 import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
@@ -13,6 +14,7 @@ import { ConfigProvider, Effect, Exit, Layer, Logger, Schedule, Scope } from "ef
 import { Raft, RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { renameSync } from "node:fs"
+import { text } from "node:stream/consumers"
 import { moveClockToPast } from "./pastClock.ts"
 import { printResult } from "./printResult.ts"
 
@@ -96,6 +98,9 @@ const program = Effect.gen(function*() {
   // No sample follows this write if the process is killed.
   yield* visit(pods[0])
   yield* printResult(yield* Effect.forEach(pods, ({ run }) => run(report)), flags.includes("killed"))
+  if (!flags.includes("waits")) return
+  process.stdout.end()
+  yield* Effect.promise(() => text(process.stdin))
 })
 
 if (import.meta.main) {

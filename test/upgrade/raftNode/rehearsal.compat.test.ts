@@ -9,6 +9,7 @@ import { releasesSince, unpack } from "../../released/Release.ts"
 import { Notes } from "../Notes.ts"
 import { billing, pods } from "./StoredApp.ts"
 import { deployOf } from "./StoredDates.ts"
+import { third } from "./StoredMigrations.ts"
 import { services as tables } from "./StoredTables.ts"
 
 const cases: ReadonlyArray<{ path: string; services: Rehearsal.Services; since?: string }> = [
@@ -22,7 +23,9 @@ const cases: ReadonlyArray<{ path: string; services: Rehearsal.Services; since?:
   { path: "tables-custom/elsewhere", services: tables },
   { path: "dates-unmigrated/data", services: deployOf("1").layer, since: "0.9.0" },
   { path: "dates-stopped/data", services: deployOf("3").layer, since: "0.9.0" },
-  { path: "dates-killed/data", services: deployOf("3").layer, since: "0.9.0" }
+  { path: "dates-killed/data", services: deployOf("3").layer, since: "0.9.0" },
+  { path: "steps-stopped/data", services: third().layer, since: "0.10.0" },
+  { path: "steps-killed/data", services: third().layer, since: "0.10.0" }
 ]
 
 describe.each(releasesSince("0.8.0"))("a rehearsal on the data of %s", (release) => {

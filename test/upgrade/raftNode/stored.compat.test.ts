@@ -4,14 +4,14 @@ import * as RetainedLog from "@effect-raft/storage/RetainedLog"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { execFile } from "node:child_process"
-import { cpSync, globSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { globSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { promisify } from "node:util"
 import { temporaryDirectory } from "../../../packages/sql/test/temporaryDirectory.ts"
 import { programOf, sources } from "../../fixtures/programs.ts"
 import { bundleProgram } from "../../released/bundleProgram.ts"
-import { copyPrograms, partnersSince, type Release, releasesSince, unpack } from "../../released/Release.ts"
+import { partnersSince, type Release, releasesSince } from "../../released/Release.ts"
+import { copyOf, outputOf, printedIn, rollbackOf } from "./archivedData.ts"
 import { pods, type Resumed, type Visited } from "./StoredApp.ts"
 import type { Printed } from "./StoredDates.ts"
 import type { Task } from "./StoredMain.ts"
@@ -19,12 +19,6 @@ import type { Task } from "./StoredMain.ts"
 const current = programOf("stored")
 
 const imported = ["StoredApp.ts", "pastClock.ts"].map((name) => join(import.meta.dirname, name))
-
-const outputOf = <A>(cwd: string, ...args: ReadonlyArray<string>) =>
-  Effect.promise(async (signal): Promise<A> => {
-    const options = { cwd, signal, timeout: 120_000 }
-    return JSON.parse((await promisify(execFile)(process.execPath, args, options)).stdout)
-  })
 
 const run = <A>(program: string, cwd: string, task: Task | "resume-custom", price = 100) =>
   outputOf<A>(cwd, program, task, String(price))
@@ -52,12 +46,6 @@ const assertContinues = ({ isFinished, last, pastRuns, runs }: Resumed["cron"]) 
   assert.isAbove(runs.length, pastRuns.length)
   assert.deepStrictEqual(runs, runs.map((_, at) => pastRuns[0]! + 1000 * at))
 }
-
-const copyOf = (release: Release, name: string) =>
-  Effect.tap(
-    temporaryDirectory,
-    (folder) => Effect.sync(() => cpSync(join(unpack(`${release}-disks`), name), folder, { recursive: true }))
-  )
 
 describe.each(releasesSince("0.6.0"))("data that %s wrote through RaftNode", async (release) => {
   const rollsBack = partnersSince("0.6.0").includes(release)
@@ -128,15 +116,15 @@ interface Tables {
 describe.each(releasesSince("0.8.0"))("tables that %s wrote in a struct, a class and a decoding default", (release) => {
   // A bundle would change the handlers' text, and the node could then load its checkpoint instead of replaying.
   const source = join(import.meta.dirname, "StoredTables.ts")
-  const rollsBack = partnersSince("0.8.0").includes(release)
-  const programs = rollsBack ? [source, join(copyPrograms(release, [source]), "StoredTables.ts")] : [source]
+  const old = rollbackOf(release, "0.8.0", "StoredTables.ts")
+  const programs = old === undefined ? [source] : [source, old]
 
   it.live.each(["stopped", "killed", "custom"])(
     "keep their rows and their index order (%s)",
     (name) =>
       Effect.gen(function*() {
         const folder = yield* copyOf(release, `tables-${name}`)
-        let last: Tables = JSON.parse(readFileSync(join(folder, "printed.json"), "utf8"))
+        let last = printedIn<Tables>(folder)
         assert.deepStrictEqual(last.after.map(({ length }) => length), [154, 154, 154])
         for (const program of programs) {
           const found = yield* run<Tables>(program, folder, name === "custom" ? "resume-custom" : "resume")
@@ -149,9 +137,7 @@ describe.each(releasesSince("0.8.0"))("tables that %s wrote in a struct, a class
 
 describe.each(releasesSince("0.9.0"))("lots that %s wrote with dates, a migration and a dueVersion", (release) => {
   const source = join(import.meta.dirname, "StoredDates.ts")
-  const old = partnersSince("0.9.0").includes(release)
-    ? join(copyPrograms(release, [source, join(import.meta.dirname, "pastClock.ts")]), "StoredDates.ts")
-    : undefined
+  const old = rollbackOf(release, "0.9.0", "StoredDates.ts")
 
   it.live.each([
     { name: "unmigrated", lots: 126, hasCheckpoints: true },
@@ -167,7 +153,7 @@ describe.each(releasesSince("0.9.0"))("lots that %s wrote with dates, a migratio
         if (!hasCheckpoints) {
           for (const file of globSync("data/raft/{checkpoint-*,alarms}", { cwd })) rmSync(join(cwd, file))
         }
-        const { after: stored }: Printed = JSON.parse(readFileSync(join(cwd, "printed.json"), "utf8"))
+        const { after: stored } = printedIn<Printed>(cwd)
         assert.lengthOf(stored, lots)
 
         const found = yield* outputOf<Printed>(cwd, source, "3", "snapshot")

@@ -1,0 +1,108 @@
+/** Tests that this version resumes the clusters that released versions wrote with SQL and automatic membership. */
+import { RaftNode } from "@effect-raft/node"
+import * as Sql from "@effect-raft/sql"
+import { Backup, Inspection } from "@effect-raft/storage"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer, Logger } from "effect"
+import { SqlClient } from "effect/sql"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { globSync, renameSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { text } from "node:stream/consumers"
+import { releasesSince } from "../../released/Release.ts"
+import { assertEqualHashes } from "../storedHashes.ts"
+import { archived, copyOf, printedIn, restore, rollbackOf } from "./archivedData.ts"
+import { names, type Printed } from "./StoredPods.ts"
+
+const source = join(import.meta.dirname, "StoredPods.ts")
+
+/** Runs the pods, compares their hashes while they still run, and returns their reports. */
+const resume = Effect.fnUntraced(function*(cwd: string, program: string) {
+  const child = spawn(process.execPath, [program, "waits"], { cwd })
+  const [exited, log] = [once(child, "exit"), text(child.stderr)]
+  yield* Effect.addFinalizer(() => Effect.promise(() => (child.kill("SIGKILL"), exited)))
+  const output = yield* Effect.promise(() => text(child.stdout))
+  if (output === "") assert.fail(yield* Effect.promise(() => log))
+  yield* assertEqualHashes(names.map((name) => join(cwd, name, "app.db")))
+  child.stdin.end()
+  assert.deepStrictEqual(yield* Effect.promise(() => exited), [0, null], yield* Effect.promise(() => log))
+  const printed: Printed = JSON.parse(output)
+  return printed
+}, Effect.scoped)
+
+/** Asserts that each pod has the earlier rows and four new ones, and no alarm. */
+const assertKeepsRows = (found: Printed, [earlier]: Printed) => {
+  assert.lengthOf(found, 3)
+  for (const { alarms, featureLevel, visits } of found) {
+    assert.deepStrictEqual([visits.slice(0, -4), featureLevel, alarms], [earlier!.visits, earlier!.featureLevel, []])
+  }
+}
+
+const assertContinues = (found: Printed, earlier: Printed) => {
+  assertKeepsRows(found, earlier)
+  for (const [at, { history, id, members }] of earlier.entries()) {
+    assert.deepStrictEqual([found[at]!.id, found[at]!.members], [id, members])
+    assert.includeDeepMembers([...found[at]!.history], [...history])
+  }
+}
+
+/** The ID of the member that the last pod has replaced most recently, according to its history. */
+const replacedIn = ([, , last]: Printed) =>
+  last!.history
+    .filter(({ by, node }) => by === "RAFT_AUTO_MEMBERSHIP" && node === last!.id)
+    .flatMap(({ message }) => /asks to replace ([\w-]+)/.exec(message)?.[1] ?? [])
+    .at(-1)
+
+it.live("the pods of 0.10.0 have the formats of feature level 4", () =>
+  Effect.gen(function*() {
+    const folder = yield* copyOf("36c8303", "healed-stopped")
+    const formatOf = (path: string) =>
+      Effect.map(Inspection.inspect(join(folder, path)), ({ damage, files }) => [files[0]?.format, damage])
+    assert.deepStrictEqual([yield* formatOf("pod-0/raft"), yield* formatOf("pod-1/raft.db")], [[8, []], [5, []]])
+    const { description } = yield* Backup.open(join(folder, "pod-0.backup"))
+    assert.strictEqual(description.featureLevel, 4)
+  }).pipe(Effect.scoped))
+
+describe.each(releasesSince("0.10.0"))("pods that %s wrote with SQL and a replaced member", (release) => {
+  const old = rollbackOf(release, "0.10.0", "StoredPods.ts")
+
+  it.live("keep their members, history and rows after a kill, and a replay gives the release's hashes", () =>
+    Effect.gen(function*() {
+      const cwd = yield* copyOf(release, "healed-killed")
+      const stored = printedIn<Printed>(cwd)
+      assert.match(replacedIn(stored) ?? "", /^pod-2-[0-9a-f]{8}$/)
+      assert.lengthOf(stored[0]!.visits, 7)
+      // This pod must restore its snapshot and replay its log, while the others keep the rows of the release.
+      for (const file of globSync("pod-2/app.db*", { cwd })) rmSync(join(cwd, file))
+
+      const found = yield* resume(cwd, source)
+      assertContinues(found, stored)
+      if (old !== undefined) assertContinues(yield* resume(cwd, old), found)
+    }).pipe(Effect.scoped))
+
+  it.live("let the replaced volume return", () =>
+    Effect.gen(function*() {
+      const cwd = yield* copyOf(release, "healed-stopped")
+      const stored = printedIn<Printed>(cwd)
+      rmSync(join(cwd, "pod-2"), { recursive: true })
+      renameSync(join(cwd, "lost"), join(cwd, "pod-2"))
+
+      const found = yield* resume(cwd, source)
+      assertKeepsRows(found, stored)
+      const voters = [stored[0]!.id, stored[1]!.id, replacedIn(stored)].map((id) => `${id} voter`)
+      for (const { members } of found) assert.sameMembers(members.map(({ id, role }) => `${id} ${role}`), voters)
+      assert.strictEqual(replacedIn(found), stored[2]!.id)
+    }).pipe(Effect.scoped))
+
+  it.live.each(["pod-0", "pod-1"])("are restored from the backup of %s", (name) =>
+    Effect.gen(function*() {
+      const folder = archived(release, "healed-stopped")
+      const node = RaftNode.layer([Sql.service()], yield* restore(join(folder, `${name}.backup`)))
+      const visits = SqlClient.SqlClient.use((sql) => sql<{ pod: string }>`SELECT * FROM visits ORDER BY id`)
+      assert.deepStrictEqual(
+        yield* Effect.provide(visits, Layer.provide(node, Logger.layer([]))),
+        printedIn<Printed>(folder)[0]!.visits.slice(0, 3)
+      )
+    }).pipe(Effect.scoped))
+})
