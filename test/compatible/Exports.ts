@@ -72,10 +72,19 @@ const declared = (declaration: ESTree.Declaration, text: string): ReadonlyArray<
   }]
 }
 
+/** The declaration file that `file` imports as `specifier`, from its own package or from one installed beside it. */
+const resolve = (file: string, specifier: string): string => {
+  if (specifier.startsWith(".")) return join(dirname(file), specifier.replace(/\.ts$/, ".d.ts"))
+  const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/")
+  const found = modulesOf(join(file.slice(0, file.lastIndexOf("node_modules")), "node_modules", name)).get(specifier)
+  if (found === undefined) throw new Error(`${file} imports ${specifier}, which ${name} does not export`)
+  return found
+}
+
 /** All exports of a declaration file, including re-exports. */
 export const exportsOf = (file: string): ReadonlyArray<Exported> => {
   const text = readFileSync(file, "utf8")
-  const from = ({ value }: ESTree.StringLiteral) => exportsOf(join(dirname(file), value.replace(/\.ts$/, ".d.ts")))
+  const from = ({ value }: ESTree.StringLiteral) => exportsOf(resolve(file, value))
   return parseSync(file, text).program.body.flatMap((statement): ReadonlyArray<Exported> => {
     if (statement.type === "ExportAllDeclaration") {
       const { exported } = statement
