@@ -106,8 +106,7 @@ describe("exports", () => {
     assert.isAtLeast(packages.length, 5)
     const problems = compare(packages, old, current, join(work, release, "packages"))
     const accepted = [
-      newestLevel,
-      workFlag,
+      ...releasesSince("0.10.0").includes(release) ? [] : [newestLevel, workFlag],
       ...releasesSince("0.9.0").includes(release) ? [] : widerIndexes,
       ...releasesSince("0.7.0").includes(release) ? [] : acceptedBefore070
     ]

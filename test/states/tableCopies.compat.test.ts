@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Result, Schema } from "effect"
 import * as Current from "effect-raft/Table"
-import { importModule } from "../released/Release.ts"
+import { importModule, releasesSince } from "../released/Release.ts"
 
 const transcriptOf = (owner: typeof Current, user: typeof Current) => {
   const Rows = owner.schema(Schema.Int, Schema.Int, {
@@ -26,7 +26,7 @@ const transcriptOf = (owner: typeof Current, user: typeof Current) => {
   })
 }
 
-it.each(["b34df1e", "6494e28"] as const)("this version and %s read and update each other's tables", async (release) => {
+it.each(releasesSince("0.8.0"))("this version and %s read and update each other's tables", async (release) => {
   const released = await importModule<typeof Current>(release, "effect-raft/dist/Table.js")
   const expected = transcriptOf(released, released)
   assert.deepStrictEqual(transcriptOf(Current, Current), expected)
