@@ -5,9 +5,9 @@ import type { Module } from "./syntax.ts"
 /** The variables that each copy may have for itself, as `module.variable`, by reason. */
 const perCopy = {
   "a cache, whose absence only repeats work": `
-    ambiguousUnions.validators commandChecks.capitals declaredData.parsers DerivedCache.derived knownFields.recursive
-    lazyLoad.loaded messageFormats.encodedMemberships plainData.plainClasses polledStreams.encoded
-    repeatedStrings.recent stackSafe.copies stackSafe.isSupported transitions.parsed valueCodec.spare
+    ambiguousUnions.validators Assumptions.results commandChecks.capitals declaredData.parsers DerivedCache.derived
+    knownFields.recursive lazyLoad.loaded messageFormats.encodedMemberships plainData.plainClasses
+    polledStreams.encoded repeatedStrings.recent stackSafe.copies transitions.parsed valueCodec.spare
     resultCopy.assignable workingCopy.codecs workMetrics.cache indexView.flattened`,
   "another copy only repeats an idempotent command or a warning": `
     featureGate.logged Turns.enabledClients Turns.probingClients`,

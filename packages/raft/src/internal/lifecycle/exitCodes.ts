@@ -5,6 +5,7 @@ import * as Exit from "effect/Exit"
 import * as Runtime from "effect/Runtime"
 import { lasting } from "../../engine/data/Next.ts"
 import { Fatal, MembershipError } from "../../RaftError.ts"
+import { UnsupportedDependency } from "../../shared/Assumptions.ts"
 import { StorageError } from "../../Storage.ts"
 
 /** Effect's exit code for SIGTERM and Ctrl-C. */
@@ -28,7 +29,8 @@ const isPermanent = (error: unknown): boolean => {
     return ["Corrupt", "Foreign", "UnsupportedFormat"].includes(reason._tag)
       || (reason._tag === "Failed" && reason.operation === "configure")
   }
-  return error instanceof Config.ConfigError || error instanceof MembershipError
+  return error instanceof Config.ConfigError || error instanceof MembershipError ||
+    error instanceof UnsupportedDependency
 }
 
 /** Whether the node stopped on purpose, and would stop again after a restart. */

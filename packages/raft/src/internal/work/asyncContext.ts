@@ -6,20 +6,31 @@
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import { constVoid } from "effect/Function"
+import { type Assumption, insist } from "../../shared/Assumptions.ts"
 
 interface Resource {
   readonly runInAsyncScope: <A>(run: () => A) => A
   readonly emitDestroy: () => unknown
 }
 
-declare const process: undefined | {
-  readonly getBuiltinModule?: (
-    name: "node:async_hooks"
-  ) => { AsyncResource: new (type: string) => Resource } | undefined
+interface Storage {
+  readonly run: <A>(store: string, run: () => A) => A
+  readonly getStore: () => string | undefined
+  readonly disable: () => void
 }
 
+interface Hooks {
+  readonly AsyncResource: new (type: string) => Resource
+  readonly AsyncLocalStorage: new () => Storage
+}
+
+declare const process: { readonly getBuiltinModule?: (name: "node:async_hooks") => Hooks | undefined } | undefined
+declare const navigator: { readonly userAgent?: string } | undefined
+
+const hooks = typeof process === "object" ? process.getBuiltinModule?.("node:async_hooks") : undefined
+
 const makeRunner = (): Resource["runInAsyncScope"] => {
-  const hooks = typeof process === "object" ? process.getBuiltinModule?.("node:async_hooks") : undefined
   if (hooks === undefined) return (run) => run()
   const capture = () => new hooks.AsyncResource("effect-raft/Work")
   const empty = capture()
@@ -39,9 +50,46 @@ const makeRunner = (): Resource["runInAsyncScope"] => {
 
 const runInEmptyContext = makeRunner()
 
+/** Whether `leak` reads no store. Other runtimes imitate Node's API without its symbols, and are not checked. */
+const isContained = (leak: (storage: Storage) => string | undefined): boolean => {
+  if (hooks === undefined || typeof navigator !== "object" || !navigator.userAgent?.startsWith("Node.js")) return true
+  const storage = new hooks.AsyncLocalStorage()
+  try {
+    return leak(storage) === undefined
+  } finally {
+    storage.disable()
+  }
+}
+
+const capturedContexts: Assumption = {
+  dependency: "node",
+  detail: "where an AsyncResource keeps its context",
+  check: () => isContained((storage) => storage.run("request", makeRunner)(() => storage.getStore()))
+}
+
+const fiberContexts: Assumption = {
+  dependency: "effect",
+  detail: "the asynchronous context in which a fiber resumes",
+  check: () =>
+    isContained((storage) => {
+      let wake = constVoid
+      let seen: string | undefined
+      const woken = Effect.callback<void>((resume) => void (wake = () => resume(Effect.void)))
+      Effect.runFork(Effect.map(woken, () => seen = storage.getStore()))
+      storage.run("request", wake)
+      return seen
+    })
+}
+
+const refusal = "background work could run in the context of a request, and does not start"
+
 /** Starts a fiber with the caller's services, and an empty asynchronous context. The caller must end the fiber. */
 export const forkInEmptyContext = <A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<Fiber.Fiber<A, E>, never, R> =>
-  Effect.map(Effect.context<R>(), (services) => runInEmptyContext(() => Effect.runForkWith(services)(work)))
+  Effect.map(Effect.context<R>(), (services) => {
+    insist(capturedContexts, refusal)
+    insist(fiberContexts, refusal)
+    return runInEmptyContext(() => Effect.runForkWith(services)(work))
+  })
 
 /**
  * Runs an effect outside every `AsyncLocalStorage`.

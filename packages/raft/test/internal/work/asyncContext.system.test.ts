@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawnSync } from "node:child_process"
 
 const program = `
   const tenant = new (require("node:async_hooks").AsyncLocalStorage)()
@@ -21,3 +21,30 @@ it.each(["--async-context-frame", "--no-async-context-frame"])(
     assert.strictEqual(printed.trim(), "green nobody red")
   }
 )
+
+it.each([
+  [
+    "\"node\" has changed where an AsyncResource keeps its context",
+    // The symbols are hidden, like private fields.
+    `const symbolsOf = Object.getOwnPropertySymbols
+    Object.getOwnPropertySymbols = (value) => value instanceof hooks.AsyncResource ? [] : symbolsOf(value)`
+  ],
+  [
+    "\"effect\" has changed the asynchronous context in which a fiber resumes",
+    `hooks.AsyncResource = class extends hooks.AsyncResource {
+      constructor(type) {
+        super(type)
+        if (type === "effect/Fiber") this.runInAsyncScope = (run, self, ...args) => run.apply(self, args)
+      }
+    }`
+  ]
+])("work does not start if %s", (reason, change) => {
+  const changed = `const hooks = require("node:async_hooks"); ${change}; ${program}`
+  const { stderr, stdout } = spawnSync(process.execPath, ["-e", changed], {
+    cwd: import.meta.dirname,
+    encoding: "utf8"
+  })
+
+  assert.strictEqual(stdout, "")
+  assert.include(stderr, `this version of ${reason}, so background work could run in the context of a request`)
+})

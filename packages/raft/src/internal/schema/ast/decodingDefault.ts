@@ -1,7 +1,9 @@
 /** Recognizes `Schema.withDecodingDefault` and its three siblings, which do not affect a value that is present. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import type { Assumption } from "../../../shared/Assumptions.ts"
 import { classFieldsOf } from "./schemaAst.ts"
 import { holdsUnread } from "./unreadValue.ts"
 
@@ -29,6 +31,20 @@ const withoutUndefined = (ast: SchemaAST.AST): SchemaAST.AST => {
 /** Copies a schema, and replaces these of its fields. */
 export const changed = (ast: SchemaAST.AST, fields: object): SchemaAST.AST =>
   Object.assign(Object.create(Object.getPrototypeOf(ast)), ast, fields)
+
+/** If Effect cached a parser or a derived schema in a field, a copy would keep behaving like its original. */
+export const schemaCopies: Assumption = {
+  dependency: "effect",
+  detail: "how a schema can be copied",
+  check: () => {
+    const encode = (ast: SchemaAST.AST, value: unknown) =>
+      Schema.encodeSync(Schema.toCodecJson(Schema.make<Schema.Codec<unknown>>(ast)))(value)
+    const { ast } = Schema.Struct({ field: Schema.String })
+    encode(ast, { field: "" })
+    const { propertySignatures } = Schema.Struct({ other: Schema.String }).ast
+    return Object(encode(changed(ast, { propertySignatures }), { other: "a" })).other === "a"
+  }
+}
 
 /** Returns the schema to which a decoding default was added; undefined if there is no default. */
 export const withoutDefault = (ast: SchemaAST.AST): SchemaAST.AST | undefined => {

@@ -2,6 +2,7 @@
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import type { Assumption } from "../../../shared/Assumptions.ts"
 import { schemaId } from "../../sortedMap/sortedMap.ts"
 
 /** Returns the child schemas: fields, elements, union members, and the target of `Schema.suspend`. */
@@ -58,6 +59,33 @@ export const someLinked = (
 export const idOf = (ast: SchemaAST.AST): unknown => {
   const representation = ast._tag === "Declaration" ? ast.annotations?.["representation"] : undefined
   return Predicate.hasProperty(representation, "id") ? representation.id : undefined
+}
+
+/** The IDs select how a value is normalized, hashed and redacted, and are part of a fingerprint. */
+export const schemaIds: Assumption = {
+  dependency: "effect",
+  detail: "the IDs of its built-in schemas",
+  check: () => {
+    const part = Schema.String
+    return Object.entries({
+      BigDecimal: Schema.BigDecimal,
+      Chunk: Schema.Chunk(part),
+      Date: Schema.Date,
+      DateTimeUtc: Schema.DateTimeUtc,
+      DateTimeZoned: Schema.DateTimeZoned,
+      Duration: Schema.Duration,
+      HashMap: Schema.HashMap(part, part),
+      HashSet: Schema.HashSet(part),
+      Json: Schema.Json,
+      Option: Schema.Option(part),
+      ReadonlyMap: Schema.ReadonlyMap(part, part),
+      ReadonlySet: Schema.ReadonlySet(part),
+      Redacted: Schema.Redacted(part),
+      TimeZone: Schema.TimeZone,
+      Uint8Array: Schema.Uint8Array,
+      URL: Schema.URL
+    }).every(([name, { ast }]) => idOf(ast) === `effect/schema/${name}`)
+  }
 }
 
 const openTypes: ReadonlyArray<SchemaAST.AST["_tag"]> = ["Any", "Unknown", "ObjectKeyword", "Suspend"]
@@ -128,11 +156,23 @@ export const structOf = (ast: SchemaAST.AST): SchemaAST.Objects | undefined => {
   return struct?._tag === "Objects" && struct === ast.encoding[0].to ? struct : undefined
 }
 
-/** Returns the fields of a `Schema.Class`, whatever its encoding. Effect gives only classes this annotation. */
+/** Whether a schema is a `Schema.Class`. Effect gives only classes this annotation. */
+export const isClass = (ast: SchemaAST.AST): boolean => ast.annotations?.["~constructor"] !== undefined
+
+/** Returns the fields of a `Schema.Class`, whatever its encoding. */
 export const classFieldsOf = (ast: SchemaAST.AST): SchemaAST.Objects | undefined => {
-  if (ast._tag !== "Declaration" || ast.annotations?.["~constructor"] === undefined) return structOf(ast)
+  if (ast._tag !== "Declaration" || !isClass(ast)) return structOf(ast)
   const [struct] = ast.typeParameters
   return struct?._tag === "Objects" ? struct : undefined
+}
+
+export const classSchemas: Assumption = {
+  dependency: "effect",
+  detail: "the schema of a Schema.Class",
+  check: () => {
+    const { ast } = Schema.Class<object>("Sample")({ field: Schema.String })
+    return structOf(ast) !== undefined && isClass(ast) && !isClass(Schema.Option(Schema.String).ast)
+  }
 }
 
 /** Whether a type comes from `Schema.instanceOf` or `Schema.declare`, which do not describe its fields. */

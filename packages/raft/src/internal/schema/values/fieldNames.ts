@@ -13,6 +13,7 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Redacted from "effect/Redacted"
 import * as Result from "effect/Result"
+import type { Assumption } from "../../../shared/Assumptions.ts"
 import { isPlain } from "../ast/shape.ts"
 
 type Names = ReadonlyArray<string>
@@ -41,6 +42,24 @@ export const effectFieldsOf = (value: object): Names | undefined => {
   if (Cause.isCause(value)) return ["reasons"]
   if (Cause.isReason(value)) return ["_tag", "annotations", reasonFields[value._tag]]
   return unstable.find(([typeId]) => typeId in value)?.[1]
+}
+
+/** Plain objects are treated as data before any of Effect's type guards runs. */
+export const valuePrototypes: Assumption = {
+  dependency: "effect",
+  detail: "the prototypes of its values",
+  check: () =>
+    [
+      Option.some(0),
+      Option.none(),
+      Result.succeed(0),
+      BigDecimal.make(0n, 0),
+      Duration.zero,
+      DateTime.makeUnsafe(0),
+      Redacted.make(0),
+      Exit.void,
+      Cause.empty
+    ].every((value) => effectFieldsOf(value) !== undefined)
 }
 
 /** Like `Object.keys`, without Effect's caches. */

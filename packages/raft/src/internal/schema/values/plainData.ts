@@ -5,18 +5,35 @@
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import { type Assumption, holds } from "../../../shared/Assumptions.ts"
 
 /** Matches a constructor or a private member, also as compiled by TypeScript, Babel, SWC or esbuild. */
 const hiddenState = /(?<![.\w])constructor\s*\(|\.#[\p{L}_$]|_classPrivate|_class_private|__private(Get|Method)/u
+
+export const generatedClasses: Assumption = {
+  dependency: "effect",
+  detail: "the classes that Schema.Class generates",
+  check: () => {
+    const Generated = Schema.Class<object>("Sample")({})
+    class Derived extends Generated {}
+    // Reading `ast` would store it, if Effect cached it on the class.
+    return Derived.ast !== undefined && Object.hasOwn(Generated, "ast") && !Object.hasOwn(Derived, "ast")
+  }
+}
+
+/**
+ * Whether Effect has generated a class, whose constructor only assigns the declared fields. If in doubt, that
+ * constructor counts as the application's, and every new instance is checked.
+ */
+export const isGenerated = (type: object): boolean => Object.hasOwn(type, "ast") && holds(generatedClasses)
 
 const plainClasses = new WeakMap<object, boolean>()
 
 /** Whether a schema class and its superclasses have no application-defined constructor or private member. */
 const isPlainClass = (type: unknown): boolean => {
   if (typeof type !== "function" || !Schema.isSchema(type)) return true
-  // Skip the source of the classes that Effect generates, which have their own `ast` property.
   const isPlain = plainClasses.get(type) ?? (
-    (Object.hasOwn(type, "ast") || !hiddenState.test(Function.prototype.toString.call(type)))
+    (isGenerated(type) || !hiddenState.test(Function.prototype.toString.call(type)))
     && isPlainClass(Object.getPrototypeOf(type))
   )
   plainClasses.set(type, isPlain)

@@ -76,8 +76,10 @@ const copyObject = (value: object, depth: number, pass: Pass): unknown => {
   if (Array.isArray(value) && value.constructor === Array) return copyElements(value, depth, pass)
   const prototype = Reflect.getPrototypeOf(value)
   if (prototype === Object.prototype) return copyFields(value, depth, pass)
+  if (prototype === somePrototype && Object(value)._tag === "Some") {
+    return Option.some(copyAt(Object(value).value, depth, pass))
+  }
   if (prototype === utcPrototype || prototype === nonePrototype) return value
-  if (prototype === somePrototype) return Option.some(copyAt(Object(value).value, depth, pass))
   return (prototype && copyRow(value, prototype, depth, pass)) ?? copyInstance(value, prototype, depth, pass)
 }
 

@@ -6,6 +6,11 @@ import * as Cause from "effect/Cause"
 import * as Chunk from "effect/Chunk"
 import * as Exit from "effect/Exit"
 import * as Redacted from "effect/Redacted"
+import * as Schema from "effect/Schema"
+import type * as SchemaAST from "effect/SchemaAST"
+import type { Assumption } from "../../../shared/Assumptions.ts"
+import { changed } from "../ast/decodingDefault.ts"
+import { idOf } from "../ast/schemaAst.ts"
 
 const ofReason = (reason: Cause.Reason<unknown>): ReadonlyArray<unknown> => [
   reason._tag,
@@ -32,6 +37,24 @@ export const wrappedIn = (value: object): Iterable<unknown> | undefined => {
   if (Cause.isReason(value)) return ofReason(value)
   return "~effect/Graph" in value ? ofGraph(value) : undefined
 }
+
+export const isGraph = (ast: SchemaAST.AST): boolean => idOf(ast) === "effect/schema/Graph"
+
+/** `Schema.Graph` is not stable either, so the application's schema creates the sample. */
+export const graphFields = (ast: SchemaAST.AST): Assumption => ({
+  dependency: "effect",
+  detail: "the fields of a Graph",
+  check: () => {
+    const typeParameters = [Schema.String.ast, Schema.String.ast]
+    const bare = changed(ast, { typeParameters, checks: undefined, encoding: undefined, encodingChecks: undefined })
+    const graph = Schema.decodeUnknownSync(Schema.toCodecJson(Schema.make<Schema.Codec<object>>(bare)))({
+      type: Object(ast.annotations?.["representation"]).payload,
+      nodes: [{ index: 0, data: "node" }],
+      edges: [{ index: 0, source: 0, target: 0, data: "edge" }]
+    })
+    return Array.from(wrappedIn(graph) ?? []).join() === "0,node,0,0,0,edge"
+  }
+})
 
 /**
  * Maps the content of a `Redacted`, `Exit` or `Cause`, except defects. Returns other objects unchanged. `map` receives

@@ -24,6 +24,7 @@ import { namesOf } from "../../schema/values/fieldNames.ts"
 import { isCollection } from "../../schema/values/isCollection.ts"
 import { wrappedIn } from "../../schema/values/wrappedValues.ts"
 import { fields, inSteps, ordered, unordered, type Visit } from "./digest.ts"
+import { inspectedJson } from "./inspectedJson.ts"
 import * as LazyJson from "./lazyJson.ts"
 
 /** The version of the hash function. It is part of `KeptState.form`. */
@@ -68,7 +69,7 @@ const any: Visit = (value, digest) => {
   // Prefer `toJSON`, except for `Option` and `Result`. An instance's fields may include caches or omit private content.
   const isTransparent = Option.isOption(value) || Result.isResult(value)
   return !isTransparent && Predicate.hasProperty(value, "toJSON") && typeof value.toJSON === "function"
-    ? ordered(["toJSON", value.toJSON()], anyAt, digest)
+    ? ordered(["toJSON", inspectedJson(value) ?? value.toJSON()], anyAt, digest)
     : fields(value, namesOf(value), anyAt, digest)
 }
 

@@ -1,16 +1,33 @@
 /**
- * Finds the entries of a `HashMap` that were not in its previous version.
+ * Finds the entries of a `HashMap` or `HashSet` that were not in its previous version.
  *
  * `HashMap` has no diff function, and comparing all elements on every command is too slow. Two versions of a map share
  * their unchanged tree nodes, so this module compares tree nodes. The tree nodes are not part of Effect's public API.
- * If another Effect version changes them, this module reports every element as new. `collectionDiff.test.ts` detects
- * such a change.
+ * If another Effect version changes them, this module compares all elements.
  */
+import * as Hash from "effect/Hash"
 import * as HashMap from "effect/HashMap"
+import * as HashSet from "effect/HashSet"
 import * as Predicate from "effect/Predicate"
+import { type Assumption, holds } from "../../../shared/Assumptions.ts"
 
-/** The `HashMap` that holds the members of a `HashSet`. */
-export const keyMapOf = (set: unknown): unknown => Predicate.hasProperty(set, "keyMap") ? set.keyMap : undefined
+type AnyMap = HashMap.HashMap<unknown, unknown>
+type AnySet = HashSet.HashSet<unknown>
+
+const storedKeyMap = (set: AnySet): AnyMap => Reflect.get(set, "keyMap")
+
+/** Overwrites a new set, because a copy would keep any cache that Effect has computed from the old content. */
+const withKeyMap = (keyMap: AnyMap): AnySet => Object.assign(HashSet.make(0), { keyMap })
+
+/** Returns a `HashMap` whose keys are the members of a `HashSet`. Any other value has no members. */
+export const keyMapOf = (set: unknown): AnyMap => {
+  if (!HashSet.isHashSet(set)) return HashMap.empty()
+  return holds(hashTrees) ? storedKeyMap(set) : HashMap.fromIterable(Array.from(set, (member) => [member, true]))
+}
+
+/** The inverse of `keyMapOf`. Returns a new object. */
+export const setOf = (keyMap: AnyMap): AnySet =>
+  holds(hashTrees) ? withKeyMap(keyMap) : HashSet.fromIterable(HashMap.keys(keyMap))
 
 /** A map entry. `replaced` is the previous entry in the same tree slot, if it had the same key. */
 interface Leaf {
@@ -42,13 +59,25 @@ const slotsOf = ({ bitmap, children }: Inner): ReadonlyArray<unknown> => {
   return found
 }
 
-/** Returns the entries of `after`, skipping every subtree that it shares with `before`. */
-export const newLeaves = (before: unknown, after: unknown): ReadonlyArray<Leaf> => {
+/** Returns the entries of `after` that are not in `before`, and possibly a few that are. */
+export const newLeaves = (before: unknown, after: unknown): ReadonlyArray<Leaf> =>
+  holds(hashTrees) ? byTrees(before, after) : byIteration(before, after)
+
+/** Uses only the public API, and takes time linear in the size of the maps. */
+export const byIteration = (before: unknown, after: unknown): ReadonlyArray<Leaf> => {
+  const leavesOf = (map: unknown) => HashMap.isHashMap(map) ? Array.from(map, ([key, value]) => ({ key, value })) : []
+  const old = new Map(leavesOf(before).map((leaf) => [leaf.key, leaf]))
+  return leavesOf(after).flatMap((leaf) => {
+    const replaced = old.get(leaf.key)
+    if (replaced === undefined) return [leaf]
+    return Object.is(replaced.key, leaf.key) && Object.is(replaced.value, leaf.value) ? [] : [{ ...leaf, replaced }]
+  })
+}
+
+/** Skips every subtree that `after` shares with `before`. */
+const byTrees = (before: unknown, after: unknown): ReadonlyArray<Leaf> => {
   const found: Array<Leaf> = []
   const rootOf = (map: unknown) => Predicate.hasProperty(map, "_root") ? map._root : undefined
-  if (rootOf(after) === undefined && HashMap.isHashMap(after)) {
-    return Array.from(after, ([key, value]) => ({ key, value }))
-  }
   if (rootOf(after) !== rootOf(before)) collect(rootOf(before), rootOf(after), found)
   return found
 }
@@ -80,5 +109,18 @@ const addLeaf = (before: unknown, node: unknown, found: Array<Leaf>): void => {
     found.push(isLeaf(before) && before.key === key ? { key, value, replaced: before } : { key, value })
   } else if (Predicate.hasProperty(node, "entries") && Array.isArray(node.entries)) {
     for (const [key, value] of node.entries) found.push({ key, value })
+  }
+}
+
+export const hashTrees: Assumption = {
+  dependency: "effect",
+  detail: "the fields of HashMap or HashSet",
+  check: () => {
+    // These hashes produce every kind of node: one with all slots, one with a bitmap, and one for equal hashes.
+    const keys = [0, 32, ...Array(18).keys()].map((hash, id) => ({ id, [Hash.symbol]: () => hash }))
+    const map = storedKeyMap(HashSet.fromIterable(keys))
+    const [next, set] = [HashMap.set(map, keys[1], "new"), withKeyMap(map)]
+    return byTrees(undefined, map).length === keys.length && HashSet.size(set) === keys.length &&
+      byTrees(map, next).some(({ key, value }) => key === keys[1] && value === "new")
   }
 }

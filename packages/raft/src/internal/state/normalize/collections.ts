@@ -19,7 +19,7 @@ import { compare } from "../../sortedMap/keyOrder.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
 import { Table, treesOf } from "../../table/table.ts"
-import { keyMapOf, newLeaves } from "./collectionDiff.ts"
+import { keyMapOf, newLeaves, setOf } from "./collectionDiff.ts"
 import { type Accept, type Findings, Rejection } from "./stateRule.ts"
 import * as WholeCopies from "./wholeCopies.ts"
 
@@ -81,16 +81,8 @@ const ofHashMap = (acceptKey: Accept, accept: Accept) => (before: unknown, after
 
 const ofHashSet = (accept: Accept) => {
   const ofKeys = ofHashMap(accept, unchanged)
-  return (before: unknown, after: HashSet.HashSet<unknown>, findings: Findings): object => {
-    const keyMap = keyMapOf(after)
-    if (HashMap.isHashMap(keyMap)) {
-      // A copy of `after` would keep any cache that Effect has computed from its old content.
-      return Object.assign(HashSet.make(0), { keyMap: ofKeys(keyMapOf(before), keyMap, findings) })
-    }
-    const kept = HashSet.map(after, (member) => accept(undefined, member, findings))
-    if (HashSet.size(kept) !== HashSet.size(after)) throw duplicate()
-    return kept
-  }
+  return (before: unknown, after: HashSet.HashSet<unknown>, findings: Findings): object =>
+    setOf(ofKeys(keyMapOf(before), keyMapOf(after), findings))
 }
 
 type AnySortedMap = SortedMap<Sorted.Key, unknown>

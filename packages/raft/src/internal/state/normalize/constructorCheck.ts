@@ -6,7 +6,7 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { tryOr } from "../../primitives/resourceErrors.ts"
 import { isObject } from "../../schema/ast/shape.ts"
-import { isPlainValue } from "../../schema/values/plainData.ts"
+import { isGenerated, isPlainValue } from "../../schema/values/plainData.ts"
 import * as FixedPoint from "./fixedPoint.ts"
 import { findDataChange } from "./roundTripCheck.ts"
 import { type Findings, rejectLoss } from "./stateRule.ts"
@@ -58,8 +58,7 @@ const withoutMethods = (type: object): string =>
 /** Whether a class may initialize a declared or private field. Neither adds a property that `isPlainValue` can see. */
 const hasInitializer = (type: unknown, struct: SchemaAST.Objects): boolean => {
   if (typeof type !== "function" || !Schema.isSchema(type)) return false
-  // Skip the source of the classes that Effect generates, which have their own `ast` property.
-  const source = Object.hasOwn(type, "ast") ? "" : withoutMethods(type)
+  const source = isGenerated(type) ? "" : withoutMethods(type)
   return [...source.matchAll(assignment)].some(([, name = ""]) =>
     name.startsWith("#") || struct.propertySignatures.some((field) => field.name === name)
   ) || hasInitializer(Object.getPrototypeOf(type), struct)

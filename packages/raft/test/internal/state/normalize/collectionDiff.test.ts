@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Equal, Hash, HashMap, HashSet, Option } from "effect"
 import type { Kind } from "../../../../src/internal/schema/ast/shape.ts"
 import { changesOf } from "../../../../src/internal/state/legacy/changes.ts"
+import { byIteration, newLeaves } from "../../../../src/internal/state/normalize/collectionDiff.ts"
 import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 /** Keys that all have the same hash. */
@@ -53,6 +54,26 @@ describe("the new elements of a collection", () => {
     }
     assert.isAbove(HashMap.size(map), 1000)
     assert.isBelow(extra, 300)
+  })
+
+  it("are the same by the public API as by comparing trees, apart from unchanged entries", () => {
+    const random = new SeededRandom(3)
+    const keys = [Number.NaN, ...Array(200).keys(), ...[1, 2, 3].map((name) => new Key(name))]
+    let map = HashMap.empty<unknown, number>()
+    for (let round = 0; round < 1000; round++) {
+      const before = map
+      for (let each = random.pick([1, 1, 20]); each > 0; each--) {
+        const key = random.pick(keys)
+        map = random.happens() ? HashMap.remove(map, key) : HashMap.set(map, key, random.between(0, 3))
+      }
+      const oldOf = (key: unknown) => Option.getOrUndefined(HashMap.get(before, key))
+      const changed = newLeaves(before, map).filter(({ key, value }) => oldOf(key) !== value)
+
+      assert.sameDeepMembers(
+        byIteration(before, map).map(({ key, replaced, value }) => [key, replaced?.value, value]),
+        changed.map(({ key, value }) => [key, oldOf(key), value])
+      )
+    }
   })
 
   it("are found in large changes and in new maps", () => {

@@ -10,7 +10,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { addsOnlyBuiltIn } from "../../ast/builtInLinks.ts"
 import { withoutOptionalKey } from "../../ast/decodingDefault.ts"
-import { idOf, membersOf, partsOf, structOf, tagOf } from "../../ast/schemaAst.ts"
+import { idOf, isClass, membersOf, partsOf, structOf, tagOf } from "../../ast/schemaAst.ts"
 import { isObject, shapeOf } from "../../ast/shape.ts"
 import { presentOf, presentSomeOf } from "../lossless/presentValue.ts"
 import { isArray, isSome, isStruct, millisOfDate, millisOfUtc } from "./timeValues.ts"
@@ -137,8 +137,7 @@ const ofTagged = (members: ReadonlyArray<AST>, target: Target): Convert | undefi
 const ofClass = (ast: AST, struct: SchemaAST.Objects, target: Target): Convert | undefined => {
   const transformation = ast.encoding?.[0].transformation
   const encodesFields = transformation?._tag === "Transformation" && transformation.encode._tag === "Passthrough"
-  const isClass = encodesFields && ast.annotations?.["~constructor"] !== undefined
-  const convert = isClass ? ofFields(struct, target) : undefined
+  const convert = encodesFields && isClass(ast) ? ofFields(struct, target) : undefined
   if (convert === undefined) return undefined
   const build = target.instance(ast, struct)
   return (value) => {

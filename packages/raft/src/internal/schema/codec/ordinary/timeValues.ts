@@ -20,12 +20,18 @@ const guardOf = <A extends object>(sample: A) => {
   return (value: unknown): value is A => isObject(value) && Object.getPrototypeOf(value) === prototype
 }
 
+/** The variants of a type may share a prototype. */
+const variantOf = <A extends { readonly _tag: string }>(sample: A) => {
+  const [is, { _tag }] = [guardOf(sample), sample]
+  return (value: unknown): value is A => is(value) && value._tag === _tag
+}
+
 const isDate = guardOf(new Date(0))
-const isUtc = guardOf(DateTime.makeUnsafe(0))
-const isZoned = guardOf(DateTime.makeZonedUnsafe(0, { timeZone: 0 }))
+const isUtc = variantOf(DateTime.makeUnsafe(0))
+const isZoned = variantOf(DateTime.makeZonedUnsafe(0, { timeZone: 0 }))
 const isDuration = guardOf(Duration.zero)
 const isDecimal = guardOf(BigDecimal.make(0n, 0))
-export const isSome = guardOf(Option.some<unknown>(0))
+export const isSome = variantOf(Option.some<unknown>(0))
 const isMap = guardOf(new Map<unknown, unknown>())
 const isSet = guardOf(new Set<unknown>())
 export const isArray = guardOf<Array<unknown>>([])

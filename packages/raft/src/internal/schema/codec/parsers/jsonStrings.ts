@@ -1,8 +1,10 @@
 /** Makes `Schema.fromJsonString` parse with `Json.parse`, because V8's `JSON.parse` can misread an escaped key. */
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
+import type { Assumption } from "../../../../shared/Assumptions.ts"
 import * as Json from "../../../../shared/Json.ts"
 import { someLinked } from "../../ast/schemaAst.ts"
 
@@ -17,6 +19,15 @@ export const parsesJson = ({ transformation }: SchemaAST.Link): boolean => {
 
 export const hasJsonString = (ast: SchemaAST.AST): boolean =>
   someLinked(ast, ({ encoding }) => encoding?.some(parsesJson) === true)
+
+/** No public API shows whether a link has a reviver. */
+export const jsonLinks: Assumption = {
+  dependency: "effect",
+  detail: "how it marks Schema.fromJsonString",
+  check: () =>
+    hasJsonString(Schema.fromJsonString(Schema.String).ast) &&
+    !hasJsonString(Schema.fromJsonString(Schema.String, { reviver: String }).ast)
+}
 
 export const parseJson = SchemaGetter.transformEffect((text: string) =>
   Effect.try({

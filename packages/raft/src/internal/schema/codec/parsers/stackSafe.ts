@@ -3,15 +3,15 @@
  *
  * Effect's parsers recurse on the call stack, by a dozen frames per level in an untagged union, and would overflow the
  * stack even on values within the depth limit. This module copies a schema and wraps the parser of each
- * `Schema.suspend`. That parser is not part of Effect's public API. If another Effect version changes it, a self-test
- * disables the wrapper. The copy also gets the decoders of `jsonStrings.ts` and `utcStrings.ts`.
+ * `Schema.suspend`. That parser is not part of Effect's public API. If another Effect version changes it, the copy
+ * keeps Effect's parser. In either case, it gets the decoders of `jsonStrings.ts` and `utcStrings.ts`.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
-import { isExhaustion } from "../../../primitives/resourceErrors.ts"
+import { type Assumption, holds } from "../../../../shared/Assumptions.ts"
 import { membersOf, someLinked, structOf, tagOf } from "../../ast/schemaAst.ts"
 import { isObject } from "../../ast/shape.ts"
 import { tooDeep } from "../../values/depthLimit.ts"
@@ -42,7 +42,8 @@ const maxLevel = 16_000
 const unchanged = Symbol.for("effect/schema/parser/missing")
 
 /**
- * In Effect 4.1.0 the sentinel lacks the `unchanged` key and is compared by identity. The self-test stores it here.
+ * In Effect 4.1.0 the sentinel lacks the `unchanged` key and is compared by identity. `suspendedParsers` stores it
+ * here.
  */
 let unchangedResult: unknown
 
@@ -84,7 +85,13 @@ const memoized = (ast: AST, parse: Parser): Parser => {
 const copy = <A extends object>(original: A, changes: object): A =>
   Object.assign(Object.create(Object.getPrototypeOf(original)), original, changes)
 
-const withSafeType = <A extends { readonly type: AST }>(field: A): A => copy(field, { type: wrapped(field.type) })
+const withSafeType = <A extends { readonly type: AST }>(field: A): A => copy(field, { type: stackSafe(field.type) })
+
+/** Creates the `getParser` of a `Schema.suspend`. */
+const parserOf = (ast: AST, thunk: () => AST) => (compile: (ast: AST) => Parser): Parser => {
+  let parse: Parser | undefined
+  return memoized(ast, trampolined((input, options) => resolved((parse ??= compile(thunk()))(input, options), input)))
+}
 
 /** Returns the properties of a schema that its copy replaces. */
 const changesOf = (ast: AST): object => {
@@ -95,65 +102,53 @@ const changesOf = (ast: AST): object => {
         indexSignatures: ast.indexSignatures.map(withSafeType)
       }
     case "Arrays":
-      return { elements: ast.elements.map(wrapped), rest: ast.rest.map(wrapped) }
+      return { elements: ast.elements.map(stackSafe), rest: ast.rest.map(stackSafe) }
     case "Union":
-      return { types: ast.types.map(wrapped) }
+      return { types: ast.types.map(stackSafe) }
     case "Declaration":
-      return { typeParameters: ast.typeParameters.map(wrapped) }
+      return { typeParameters: ast.typeParameters.map(stackSafe) }
     case "Suspend": {
-      const thunk = () => wrapped(ast.thunk())
-      const getParser = (compile: (ast: AST) => Parser): Parser => {
-        let parse: Parser | undefined
-        return memoized(
-          ast,
-          trampolined((input, options) => resolved((parse ??= compile(thunk()))(input, options), input))
-        )
-      }
-      return { thunk, getParser }
+      const thunk = () => stackSafe(ast.thunk())
+      return holds(suspendedParsers) ? { thunk, getParser: parserOf(ast, thunk) } : { thunk }
     }
     default:
       return {}
   }
 }
 
-const wrappedLink = (link: SchemaAST.Link): SchemaAST.Link => {
+const safeLink = (link: SchemaAST.Link): SchemaAST.Link => {
   const decode = parsesJson(link) ? parseJson : utcDecoderOf(link)
   return copy(link, {
-    to: wrapped(link.to),
+    to: stackSafe(link.to),
     transformation: decode === undefined ? link.transformation : copy(link.transformation, { decode })
   })
 }
 
 const copies = new WeakMap<AST, AST>()
 
-const wrapped = (ast: AST): AST => {
+/** Returns a schema that decodes like `ast`. Schemas that are derived from the result are not stack-safe. */
+export const stackSafe = (ast: AST): AST => {
   const known = copies.get(ast)
   if (known !== undefined) return known
   const safe = someLinked(ast, SchemaAST.isSuspend) || hasJsonString(ast) || hasUtcString(ast)
-    ? copy(ast, { ...changesOf(ast), encoding: ast.encoding?.map(wrappedLink) })
+    ? copy(ast, { ...changesOf(ast), encoding: ast.encoding?.map(safeLink) })
     : ast
   copies.set(ast, safe)
   return safe
 }
 
-/** Whether a wrapped parser returns its input intact after it has unwound the stack. */
-const passesSelfTest = (): boolean => {
-  const List: Schema.Codec<unknown> = Schema.Union([Schema.String, Schema.Array(Schema.suspend(() => List))])
-  const list = Array.from({ length: levelsPerStep }).reduce<unknown>((inner) => [inner], "leaf")
-  try {
+/** A wrapped parser must return its input intact after it has unwound the stack. */
+export const suspendedParsers: Assumption = {
+  dependency: "effect",
+  detail: "the parser of Schema.suspend",
+  check: () => {
     unchangedResult = Object(Schema.String.ast).getParser()("", {})
-    const decode = Schema.decodeUnknownSync(Schema.make<Schema.Codec<unknown>>(wrapped(List.ast)))
-    return JSON.stringify(decode(list)) === JSON.stringify(list)
-  } catch (error) {
-    if (isExhaustion(error)) throw error
-    return false
+    const { ast } = Schema.suspend(() => Schema.String)
+    const leaf = Schema.make<Schema.Codec<unknown>>(copy(ast, { getParser: parserOf(ast, ast.thunk) }))
+    const decode = Schema.decodeUnknownSync(Schema.Array(leaf))
+    return [0, levelsPerStep - 1].every((level) => {
+      const options: Options = { level }
+      return decode(["leaf"], options)[0] === "leaf"
+    })
   }
-}
-
-let isSupported: boolean | undefined
-
-/** Returns a schema that decodes like `ast`. Schemas that are derived from the result are not stack-safe. */
-export const stackSafe = (ast: AST): AST => {
-  const safe = wrapped(ast)
-  return safe !== ast && (isSupported ??= passesSelfTest()) ? safe : ast
 }
