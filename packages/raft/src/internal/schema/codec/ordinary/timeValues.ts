@@ -10,6 +10,7 @@ import * as Duration from "effect/Duration"
 import * as Equal from "effect/Equal"
 import * as Hash from "effect/Hash"
 import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 import type * as SchemaAST from "effect/SchemaAST"
 import { idOf } from "../../ast/schemaAst.ts"
 import { isObject } from "../../ast/shape.ts"
@@ -41,7 +42,18 @@ export const isStruct = guardOf<Record<PropertyKey, unknown>>({})
 const areEqual = (one: Equal.Equal, other: Equal.Equal): boolean =>
   one[Hash.symbol]() === other[Hash.symbol]() && one[Equal.symbol](other)
 
-/** Implies `Equal.equals`, which also accepts a `Map` or `Set` in another order. `depth` ends a cycle. */
+/** The entries of a `FormData` or `Headers`. Reading the tag does not load Node's implementation of these classes. */
+const webEntriesOf = (value: object): ReadonlyArray<unknown> | undefined => {
+  const tag: unknown = Reflect.get(value, Symbol.toStringTag)
+  return (tag === "FormData" || tag === "Headers") && Predicate.isIterable(value) ? [tag, ...value] : undefined
+}
+
+/**
+ * Implies `Equal.equals`, which also accepts a `Map` or `Set` in another order. `depth` ends a cycle.
+ *
+ * From 4.2.2, Effect compares a `FormData` or `Headers` by reference. A member with that version would reject a command
+ * that the others accept, so this compares their entries.
+ */
 export const isSurelyEqual = (one: unknown, other: unknown, depth = 16): boolean => {
   if (!isObject(one) || !isObject(other) || depth === 0) return Equal.equals(one, other)
   if (isDate(one) && isDate(other)) return one.getTime() === other.getTime()
@@ -59,7 +71,10 @@ export const isSurelyEqual = (one: unknown, other: unknown, depth = 16): boolean
     // Unlike `every`, `findIndex` visits holes.
     return one.length === other.length && one.findIndex((part, index) => !haveEqual(part, other[index])) < 0
   }
-  if (!isStruct(one) || !isStruct(other)) return Equal.equals(one, other)
+  if (!isStruct(one) || !isStruct(other)) {
+    const entries = webEntriesOf(one)
+    return entries === undefined ? Equal.equals(one, other) : haveEqual(entries, webEntriesOf(other))
+  }
   const names = Reflect.ownKeys(one)
   return names.length === Reflect.ownKeys(other).length
     && names.every((name) => Object.hasOwn(other, name) && haveEqual(one[name], other[name]))

@@ -44,3 +44,16 @@ it("compares dates, durations and decimals as Equal.equals does", () => {
     assert.deepStrictEqual(others.map((other) => isSurelyEqual(one, other)), others.map(Equal.equals(one)))
   }
 })
+
+it("compares a FormData or Headers by its entries, even if Effect compares it by reference", () => {
+  const form = (value: string) => {
+    const data = new FormData()
+    data.append("name", value)
+    return data
+  }
+  for (const make of [form, (name: string) => new Headers({ name })]) {
+    const list = (value: string) => [Equal.byReferenceUnsafe(make(value))]
+    assert.isTrue(isSurelyEqual(list("a"), list("a")))
+    assert.isFalse(isSurelyEqual(list("a"), list("b")))
+  }
+})
