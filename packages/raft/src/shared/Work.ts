@@ -3,7 +3,7 @@
  *
  * @since 0.7.0
  */
-export { inEmptyContext } from "../internal/work/asyncContext.ts"
+export { fiberContexts, inEmptyContext } from "../internal/work/asyncContext.ts"
 export { leaseExpired, reportFailure, type WorkOptions } from "../internal/work/handler.ts"
 export { current as currentIsolation, type Isolation } from "../internal/work/isolation.ts"
 export { supervise } from "../internal/work/queueSupervisor.ts"

@@ -67,7 +67,12 @@ const capturedContexts: Assumption = {
   check: () => isContained((storage) => storage.run("request", makeRunner)(() => storage.getStore()))
 }
 
-const fiberContexts: Assumption = {
+/**
+ * A fiber resumes in its own asynchronous context, and not in that of the code that wakes it.
+ *
+ * @since 0.11.0
+ */
+export const fiberContexts: Assumption = {
   dependency: "effect",
   detail: "the asynchronous context in which a fiber resumes",
   check: () =>

@@ -3,20 +3,29 @@ import * as Effect from "effect/Effect"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { Migrator, SqlClient, SqlError } from "effect/sql"
 
-/** Only reads if the schema is current, because a remote client may be forbidden to change it. */
+/** The last of Effect's migrations for SQLite whose rows `jobTable.ts` can read and write. */
+const lastKnownMigration = 2
+
+/**
+ * Returns whether `jobTable.ts` knows the table's format. Only reads if the schema is current, because a remote client
+ * may be forbidden to change it.
+ */
 export const ensure = Effect.fnUntraced(
   function*(tableName: string) {
     const sql = (yield* SqlClient.SqlClient).withoutTransforms()
     const [history, index] = [`${tableName}_migrations`, `idx_${tableName}_finished`]
     const loader = PersistedQueue.migrationsSql({ tableName })
-    if ((yield* sql`SELECT 1 FROM sqlite_schema WHERE name = ${index}`).length > 0) {
-      const latest = Math.max(...(yield* loader).map(([id]) => id))
-      if ((yield* sql`SELECT 1 FROM ${sql(history)} WHERE migration_id >= ${latest}`).length > 0) return
+    const latest = Math.max(...(yield* loader).map(([id]) => id))
+    const isKnown = latest === lastKnownMigration
+    if ((yield* sql`SELECT 1 FROM sqlite_schema WHERE name = ${isKnown ? index : history}`).length > 0) {
+      if ((yield* sql`SELECT 1 FROM ${sql(history)} WHERE migration_id >= ${latest}`).length > 0) return isKnown
     }
     yield* Effect.provideService(Migrator.make({})({ loader, table: history }), SqlClient.SqlClient, sql)
+    if (!isKnown) return false
     yield* sql`CREATE INDEX IF NOT EXISTS ${sql(index)} ON ${
       sql(tableName)
     } (state, updated_at) WHERE state <> 'pending'`
+    return true
   },
   Effect.catchTag(
     "MigrationError",

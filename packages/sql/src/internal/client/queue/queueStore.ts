@@ -16,6 +16,7 @@ import { isOutage } from "../errors/writeOutcome.ts"
 import { Dispatcher, retryDelay } from "./dispatcher.ts"
 import { DueWatcher } from "./dueWatcher.ts"
 import { type Job, JobTable } from "./jobTable.ts"
+import * as QueueFallback from "./queueFallback.ts"
 import * as QueueMetrics from "./queueMetrics.ts"
 import * as QueueOffer from "./queueOffer.ts"
 import * as QueueSchema from "./queueSchema.ts"
@@ -103,7 +104,15 @@ const cleanupOf = (table: JobTable): Store["cleanup"] => ({ failedTimeToLive = D
 export const make = Effect.fnUntraced(function*(options: Options) {
   const sql = (yield* SqlClient.SqlClient).withoutTransforms()
   const { expiration, pollInterval, refreshInterval, tableName } = settingsOf(options, sql)
-  yield* retryOutages(QueueSchema.ensure(tableName), patience.start)
+  const isKnown = yield* retryOutages(QueueSchema.ensure(tableName), patience.start)
+  if (!isKnown) {
+    return yield* QueueFallback.make({
+      tableName,
+      lockExpiration: expiration,
+      lockRefreshInterval: refreshInterval,
+      pollInterval: options.pollInterval
+    })
+  }
   const store = yield* PersistedQueue.makeStorageSql({ tableName })
   const table = new JobTable(sql, tableName, expiration)
   yield* QueueMetrics.make(sql, tableName)
