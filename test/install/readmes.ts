@@ -12,7 +12,7 @@ import { withoutBusyWarnings } from "../fixtures/printed.ts"
 import { root, typeErrorsIn } from "../released/Release.ts"
 import * as Application from "../stacks/Application.ts"
 
-/** The package that requires a newer Effect. It must still install alongside the oldest version. */
+/** The package that requires a newer Effect. Its import fails with a clear error on the oldest version. */
 export const newer = "stores"
 
 /** The packages whose README examples run with the oldest version of Effect. */
@@ -56,5 +56,5 @@ export const runReadmes = Effect.fnUntraced(function*(directory: string, package
 export const runReadmesOnOldestEffect = Effect.fnUntraced(function*(directory: string) {
   yield* runReadmes(directory, older)
   const load = `import("@effect-raft/${newer}").catch(({ message }) => console.log(message))`
-  assert.match(yield* Application.run(directory, ["node", "-e", load]), /needs `effect` 4\.2 or later/)
+  assert.match(yield* Application.run(directory, ["node", "-e", load]), /needs `effect` 4\.1\.3 or later/)
 })

@@ -11,8 +11,8 @@ import { call } from "./queueRequests.ts"
 import { Queues } from "./queuesService.ts"
 import { Workers } from "./workers.ts"
 
-// Fail early on `effect` 4.1, which may be installed because the other effect-raft packages support it.
-if (!("isDeadLetterCause" in PersistedQueue)) throw new Error("@effect-raft/stores needs `effect` 4.2 or later")
+// pnpm installs an earlier version of Effect with only a warning about the peer dependency.
+if (!("isDeadLetterCause" in PersistedQueue)) throw new Error("@effect-raft/stores needs `effect` 4.1.3 or later")
 
 type Store = PersistedQueue.PersistedQueueStore["Service"]
 
