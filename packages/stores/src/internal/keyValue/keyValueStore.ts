@@ -67,14 +67,16 @@ const modifyWith = <A extends string | Uint8Array>(
 /** Provides the store on top of the `Keys` service of a node or remote client. */
 export const layer: Layer.Layer<KeyValueStore.KeyValueStore, never, Keys> = Layer.effect(
   KeyValueStore.KeyValueStore,
-  Effect.map(Keys, (keys) => {
+  Effect.gen(function*() {
+    const keys = yield* Keys
+    const set = yield* Expiration.makeSet(keys)
     const modifyText = modifyWith(keys, textOf)
     const modifyBytes = modifyWith(keys, bytesOf)
     return KeyValueStore.make({
       get: (key) => Effect.map(mapErrors("get", key)(keys.Get({ key })), (found) => found?.text),
       getUint8Array: (key) =>
         Effect.map(mapErrors("getUint8Array", key)(keys.Get({ key })), (found) => found && bytesOf(found)),
-      set: (key, value) => mapErrors("set", key)(Expiration.set(keys, key, toValue(value))),
+      set: (key, value) => mapErrors("set", key)(set(key, toValue(value))),
       remove: (key) => mapErrors("remove", key)(keys.Remove({ key })),
       clear: mapErrors("clear")(Pagination.clear(keys, "")),
       clearPrefix: (prefix) => mapErrors("clearPrefix")(Pagination.clear(keys, prefix)),

@@ -11,7 +11,7 @@ import * as Deduplication from "../../deduplication.ts"
 import { find, idsOf, putRequest } from "./indexes.ts"
 import type { Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
-import { isOfCronJob, isOfWorkflow, isRun } from "./workflows.ts"
+import { isOfCronJob, isOfWorkflow, isRun, workflow } from "./workflows.ts"
 
 /** The maximum number of requests deleted per sweep. It is small because a sweep blocks other commands. */
 const sweepSize = 100
@@ -47,7 +47,7 @@ export const deleteFinished = (state: MailboxesState, request: Payload<"DeleteFi
 const workflowRequestsOf = (state: MailboxesState, expired: Request, id: string): ReadonlyArray<string> => {
   if (!isOfWorkflow(expired)) return [id]
   const [runs, others]: [Array<string>, Array<string>] = [[], []]
-  for (const each of idsOf(state, expired.entity, "Workflow/", true)) {
+  for (const each of idsOf(state, expired.entity, workflow, true)) {
     const request = find(state, each)
     if (request !== undefined) (isRun(request) ? runs : others).push(each)
   }

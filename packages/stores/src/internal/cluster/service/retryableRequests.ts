@@ -15,7 +15,7 @@ import type { Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
 import { errorsOf, hasTypedError, isInExitOf } from "./storedFailures.ts"
 import { readReply } from "./storedJson.ts"
-import { isOfWorkflow, isRun } from "./workflows.ts"
+import { isOfWorkflow, isRun, workflow } from "./workflows.ts"
 
 type Stored = Request & { readonly id: string }
 type Activity = Stored & { readonly name: string }
@@ -96,7 +96,7 @@ const ofWorkflow = (requests: ReadonlyArray<Stored>, names?: ReadonlyArray<strin
 
 export const failed = (state: MailboxesState, { activities, entity, type }: Payload<"Failed">) => {
   const isWorkflow = isOfWorkflow({ type })
-  const requests = idsOf(state, entity, isWorkflow ? "Workflow/" : type, isWorkflow).flatMap((id) => {
+  const requests = idsOf(state, entity, isWorkflow ? workflow : type, isWorkflow).flatMap((id) => {
     const request = find(state, id)
     return request === undefined ? [] : [{ ...request, id }]
   })
