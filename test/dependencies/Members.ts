@@ -51,9 +51,9 @@ export const make = Effect.gen(function*() {
 
   /** A member takes one call at a time. */
   const call = <A = unknown>(id: Id, action: string, ...args: ReadonlyArray<unknown>) =>
-    Effect.callback<A, Error>((resume) => {
+    Effect.callback<A>((resume) => {
       const child = children.get(id)!
-      const fail = (why: string) => resume(Effect.fail(new Error(`${action} on ${id}: ${why}\n${output[id]}`)))
+      const fail = (why: string) => resume(Effect.die(new Error(`${action} on ${id}: ${why}\n${output[id]}`)))
       const onExit = () => fail("the process has ended")
       child.once("exit", onExit).once("message", ({ failure, value }: { failure?: string; value: A }) => {
         child.off("exit", onExit)

@@ -3,12 +3,11 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { folders, manifestOf } from "../../scripts/packaging/packages.ts"
-import pinned from "../install/pinned/package.json" with { type: "json" }
 import { root } from "../released/Release.ts"
 import * as Application from "../stacks/Application.ts"
 import * as Versions from "./Versions.ts"
 
-const { "drizzle-orm": drizzle, kysely, vitest } = pinned.dependencies
+const { "drizzle-orm": drizzle, kysely, vitest } = Object(manifestOf(join(root, "test/install/pinned"))["dependencies"])
 
 /** What a package's entry points need beside the Effect packages that its manifest names. */
 const othersOf = (folder: string, { "@effect/platform-node": platform }: Versions.Versions): Versions.Versions => ({

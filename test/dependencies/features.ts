@@ -24,7 +24,7 @@ const features = {
       yield* isFoundAfter("20 seconds"),
       yield* (yield* KeyValueStore.KeyValueStore).size
     ]
-  }).pipe(Effect.provide(Layer.provideMerge(Persistence.layerBackingKvs, stores))),
+  }).pipe(Effect.scoped, Effect.provide(Layer.provideMerge(Persistence.layerBackingKvs, stores))),
 
   queue: Effect.gen(function*() {
     const [jobs, start] = [
