@@ -141,5 +141,20 @@ export const autoMembership: ReadonlyArray<Row> = [
     replace: "if (false && ",
     removes: "refuses a volume that a disaster recovery has removed",
     test: volumes
+  },
+  {
+    name: "join-overwrites-a-newer-membership",
+    file: "node/joinAttempt.ts",
+    find: "{ expected: view.expected }",
+    replace: "{}",
+    removes: "joins only if the membership has not changed since the node read it"
+  },
+  {
+    name: "resize-overwrites-a-newer-membership",
+    file: "node/changeReport.ts",
+    find: "{ expected }, author",
+    replace: "{ expected: (yield* raft.status).membershipIndex }, author",
+    removes: "resizes only if the membership has not changed since the leader read it",
+    test: "packages/node/test/internal/autoMembership/resizing.test.ts"
   }
 ]

@@ -9,5 +9,13 @@ export const rehearsals: ReadonlyArray<Row> = [
     replace: "",
     removes: "starts each rehearsed call from equal states",
     test: "packages/raft/test/shared/Rehearse.test.ts"
+  },
+  {
+    name: "rehearsal-ignores-new-deadlines",
+    file: "raft/lockstep.ts",
+    find: " || (isInStep && isDue(next))",
+    replace: "",
+    removes: "compares a deadline that only the new version finds due",
+    test: "packages/raft/test/shared/Rehearse.test.ts"
   }
 ]
