@@ -10,6 +10,11 @@ import * as Versions from "./Versions.ts"
 
 /** `docs/internals/decisions/private-details.md` says what each of them pins. */
 const pins = [
+  "packages/raft/test/internal/hosting/dependencyCheck.system.test.ts",
+  "packages/raft/test/internal/primitives/resourceErrors.test.ts",
+  "packages/raft/test/internal/schema/values/fieldNames.test.ts",
+  "packages/raft/test/internal/state/hash/stateHash.test.ts",
+  "packages/raft/test/internal/work/asyncContext.system.test.ts",
   "packages/raft/test/internal/primitives/resourceErrors.test.ts",
   "packages/raft/test/internal/schema/values/fieldNames.test.ts",
   "packages/stores/test/internal/cluster/service/workflows.test.ts",

@@ -59,9 +59,9 @@ describe("a node computes the same state", () => {
     ]],
     ["renames the map in a HashSet", tree, ["internal/hashSet", ".keyMap", ".members"]],
     ["caches the schema on each class", classes, [
-      "Schema.js",
-      "return getClassSchema(this).ast;",
-      `const { ast } = getClassSchema(this); Object.defineProperty(this, "ast", { value: ast }); return ast;`
+      "",
+      /(?<=static get ast\(\) \{\s+)return (.*);/g,
+      `const ast = $1; Object.defineProperty(this, "ast", { value: ast }); return ast;`
     ]],
     ["renames the method that creates a parser", "the parser of Schema.suspend", ["", /\bgetParser\b/g, "parserOf"]],
     ["changes the toJSON of its values", undefined, ["", /_id: "(BigDecimal|Duration|TimeZone)"/g, "type: \"$1\""]],

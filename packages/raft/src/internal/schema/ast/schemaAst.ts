@@ -61,29 +61,22 @@ export const idOf = (ast: SchemaAST.AST): unknown => {
   return Predicate.hasProperty(representation, "id") ? representation.id : undefined
 }
 
-/** The IDs select how a value is normalized, hashed and redacted, and are part of a fingerprint. */
+/** These IDs select how a value is normalized, hashed and redacted. Each sample adds to a browser's bundle. */
 export const schemaIds: Assumption = {
   dependency: "effect",
   detail: "the IDs of its built-in schemas",
   check: () => {
     const part = Schema.String
     return Object.entries({
-      BigDecimal: Schema.BigDecimal,
-      Chunk: Schema.Chunk(part),
       Date: Schema.Date,
       DateTimeUtc: Schema.DateTimeUtc,
-      DateTimeZoned: Schema.DateTimeZoned,
-      Duration: Schema.Duration,
       HashMap: Schema.HashMap(part, part),
       HashSet: Schema.HashSet(part),
       Json: Schema.Json,
       Option: Schema.Option(part),
       ReadonlyMap: Schema.ReadonlyMap(part, part),
       ReadonlySet: Schema.ReadonlySet(part),
-      Redacted: Schema.Redacted(part),
-      TimeZone: Schema.TimeZone,
-      Uint8Array: Schema.Uint8Array,
-      URL: Schema.URL
+      Redacted: Schema.Redacted(part)
     }).every(([name, { ast }]) => idOf(ast) === `effect/schema/${name}`)
   }
 }
