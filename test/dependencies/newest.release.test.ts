@@ -12,11 +12,10 @@ import * as Versions from "./Versions.ts"
 const pins = [
   "packages/raft/test/internal/hosting/dependencyCheck.system.test.ts",
   "packages/raft/test/internal/primitives/resourceErrors.test.ts",
+  "packages/raft/test/internal/schema/defaults/failedRuns.test.ts",
   "packages/raft/test/internal/schema/values/fieldNames.test.ts",
   "packages/raft/test/internal/state/hash/stateHash.test.ts",
   "packages/raft/test/internal/work/asyncContext.system.test.ts",
-  "packages/raft/test/internal/primitives/resourceErrors.test.ts",
-  "packages/raft/test/internal/schema/values/fieldNames.test.ts",
   "packages/stores/test/internal/cluster/service/workflows.test.ts",
   "packages/stores/test/internal/cluster/service/workflows.children.test.ts",
   "packages/stores/test/internal/cluster/service/workflows.retries.search.test.ts",
