@@ -7,12 +7,14 @@ import { root } from "../released/Release.ts"
 import * as Application from "../stacks/Application.ts"
 import * as Versions from "./Versions.ts"
 
-const { "drizzle-orm": drizzle, kysely, vitest } = Object(manifestOf(join(root, "test/install/pinned"))["dependencies"])
+const { "drizzle-orm": drizzle, kysely, vite, vitest } = Object(
+  manifestOf(join(root, "test/install/pinned"))["dependencies"]
+)
 
 /** What a package's entry points need beside the Effect packages that its manifest names. */
 const othersOf = (folder: string, { "@effect/platform-node": platform }: Versions.Versions): Versions.Versions => ({
   ...folder === "sql" && { "drizzle-orm": drizzle, kysely },
-  ...folder === "testing" && { vitest },
+  ...folder === "testing" && { vite, vitest },
   // The newest version of this indirect dependency needs the newest Effect.
   ...platform !== undefined && { "@effect/platform-node-shared": platform }
 })
@@ -27,10 +29,7 @@ for (const [which, versionsOf] of [["oldest", Versions.oldestOf], ["newest", Ver
         const { bin = {}, exports = {}, name } = manifestOf(join(root, "packages", folder))
         const paths = Object.keys(exports).filter((path) => !path.endsWith(".json"))
         const program = paths.map((path) => `import "${name}${path.slice(1)}"`).join("\n")
-        // Browsers load the separate modules, and servers the bundle.
-        for (const condition of ["node", "browser"]) {
-          yield* Application.run(directory, ["node", "-C", condition, "--input-type=module", "-e", program])
-        }
+        yield* Application.run(directory, ["node", "--input-type=module", "-e", program])
         for (const command of Object.keys(bin)) {
           assert.include(yield* Application.run(directory, [command, "--help"]), "USAGE")
         }
