@@ -5,6 +5,7 @@ import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { withoutNode } from "../../../../src/internal/clocks/calendar.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
+import { capabilities } from "../../../../src/internal/service/legacy/capabilities.ts"
 import { DueHandlers, type Options } from "../../../../src/internal/service/machine/dueHandlers.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import * as TypedNodes from "../../../clusters/TypedNodes.ts"
@@ -189,4 +190,11 @@ it("a service with dates receives dates, and reports cluster times", () => {
   assert.deepEqual([handlers.dueOf([5010], agreed), handlers.nextUsefulCall, handlers.overdueAt(100)], [10, 10, 90])
   assert.deepEqual(handlers.change([5010], 100, agreed), [5010, 5100])
   assert.strictEqual(handlers.problemAt(100)?.kind, "NoProgress")
+})
+
+it("the result of onDue follows the state rule that the log has enabled", () => {
+  const change = (state: Schema.Codec<unknown, unknown>, result: object) =>
+    handlersOf({ rules: rulesOf(state), onDue: () => result }).change({}, 0, [...capabilities, ...agreed])
+  assert.deepEqual(change(Schema.Struct({ n: Schema.optionalKey(Schema.Int) }), { n: 1, undeclared: 2 }), { n: 1 })
+  assert.deepEqual(change(Schema.Record(Schema.Int, Schema.Int), { 7: 1, "007": 1 }), {})
 })

@@ -3,7 +3,9 @@ import { Clock, type Duration, Effect, Fiber } from "effect"
 import type { ReadOptions } from "effect-raft/Raft"
 import { Busy, NotLeader, Unknown } from "effect-raft/RaftError"
 import { OvertakingQuery, PatientQuery } from "effect-raft/shared/SlowWork"
+import type { SlowEntry } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
+import { SeesOtherStatements } from "../../../../src/internal/member/remote/authorization.ts"
 import { maxWait, slowBatch } from "../../../../src/internal/member/replica/slowApply.ts"
 import { maxWaiting, SlowReads } from "../../../../src/internal/member/replica/slowReads.ts"
 import { type Backend, Transaction } from "../../../../src/internal/statements/backend.ts"
@@ -23,7 +25,7 @@ const make = Effect.map(Clock.Clock, (clock) => {
     onSlow: undefined as (() => void) | undefined,
     whyBlocked: (): string | undefined => undefined,
     pipeline: { closeGroup: () => {}, drained: Effect.never, flush: () => {}, isEmpty: false },
-    stuck: { current: () => undefined, millis: 0, outline: undefined },
+    stuck: { current: (): SlowEntry | undefined => undefined, millis: 0, outline: undefined as string | undefined },
     worker: { load: 1 }
   }
   const reads = new SlowReads(writer, clock)
@@ -221,3 +223,32 @@ describe("a query outlasts its timeout", () => {
       assert.deepStrictEqual([yield* blocked.keepsWaitingAfter(0), yield* left.keepsWaitingAfter(0)], [false, false])
     }))
 })
+
+it.effect("slow work keeps a node ready, until its entry is stuck and has run for maxWait", () =>
+  Effect.gen(function*() {
+    const { reads, writer } = yield* make
+    const isRunning = (millis: number, isStuck: boolean) => {
+      writer.stuck.millis = millis
+      writer.stuck.current = () => ({ position: { term: 1, index: 6 }, description: "", isStuck })
+      return reads.isRunning()
+    }
+    const results = [isRunning(maxWait - 1, true), isRunning(maxWait, false), isRunning(maxWait, true)]
+    assert.deepStrictEqual(results, [true, true, false])
+    writer.isSlow = false
+    assert.isFalse(isRunning(0, false))
+  }))
+
+it.effect("only a Busy error names the slow statement, and only to a caller that may see it", () =>
+  Effect.gen(function*() {
+    const { reads, writer } = yield* make
+    writer.stuck.outline = "UPDATE orders"
+    const errorFor = (error: Busy | Unknown, maySee: boolean) => {
+      const inner: Partial<Backend> = { catchUp: () => Effect.fail(error) }
+      const query = reads.extend(inner as Backend, nodeRead).catchUp({})
+      return Effect.flip(Effect.provideService(query, SeesOtherStatements, maySee))
+    }
+    const [busy, unknown] = [new Busy({ retryAfter: 1 }), new Unknown({ position: undefined })]
+    assert.include((yield* errorFor(busy, true)).message, "UPDATE orders")
+    assert.strictEqual(yield* errorFor(busy, false), busy)
+    assert.strictEqual(yield* errorFor(unknown, true), unknown)
+  }))
