@@ -78,7 +78,7 @@ export const fiberContexts: Assumption = {
   check: () =>
     isContained((storage) => {
       let wake = constVoid
-      let seen: string | undefined
+      let seen: string | undefined = "the fiber has not resumed"
       const woken = Effect.callback<void>((resume) => void (wake = () => resume(Effect.void)))
       Effect.runFork(Effect.map(woken, () => seen = storage.getStore()))
       storage.run("request", wake)

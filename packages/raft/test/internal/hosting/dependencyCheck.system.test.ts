@@ -1,6 +1,6 @@
 /** Runs a bundle of `assumptionProbe.ts` in which Effect's private details are changed. */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawnSync } from "node:child_process"
 import { join } from "node:path"
 import { minifySync } from "vite"
 import { bundle } from "../../../../../test/fixtures/bundle.ts"
@@ -44,6 +44,16 @@ beforeAll(async () => {
 
 it("every assumption holds in a minified bundle", () => {
   assert.deepStrictEqual(run(minifySync("probe.mjs", code).code), { ...expected, warnings: [] })
+})
+
+it("the required assumptions hold in a process that has frozen Object.prototype", () => {
+  const program = `
+    const { checkDependencies } = require("../../../src/internal/hosting/dependencyCheck.ts")
+    const { Effect, Schema } = require("effect")
+    Object.freeze(Object.prototype)
+    Effect.runSync(checkDependencies([Schema.Int.ast]))`
+  const { status, stderr } = spawnSync(process.execPath, ["-e", program], { cwd: import.meta.dirname })
+  assert.strictEqual(status, 0, `${stderr}`)
 })
 
 describe("a node computes the same state", () => {

@@ -163,6 +163,8 @@ export const classSchemas: Assumption = {
   dependency: "effect",
   detail: "the schema of a Schema.Class",
   check: () => {
+    // Once an application has frozen this prototype, Effect can define no further class, not even a sample.
+    if (Object.isFrozen(Object.prototype)) return true
     const { ast } = Schema.Class<object>("Sample")({ field: Schema.String })
     return structOf(ast) !== undefined && isClass(ast) && !isClass(Schema.Option(Schema.String).ast)
   }

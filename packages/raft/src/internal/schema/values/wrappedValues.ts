@@ -47,12 +47,13 @@ export const graphFields = (ast: SchemaAST.AST): Assumption => ({
   check: () => {
     const typeParameters = [Schema.String.ast, Schema.String.ast]
     const bare = changed(ast, { typeParameters, checks: undefined, encoding: undefined, encodingChecks: undefined })
-    const graph = Schema.decodeUnknownSync(Schema.toCodecJson(Schema.make<Schema.Codec<object>>(bare)))({
+    const graph = Schema.decodeUnknownOption(Schema.toCodecJson(Schema.make<Schema.Codec<object>>(bare)))({
       type: Object(ast.annotations?.["representation"]).payload,
       nodes: [{ index: 0, data: "node" }],
       edges: [{ index: 0, source: 0, target: 0, data: "edge" }]
     })
-    return Array.from(wrappedIn(graph) ?? []).join() === "0,node,0,0,0,edge"
+    // An application can annotate its graph with another JSON format, which the sample does not have.
+    return graph._tag === "None" || Array.from(wrappedIn(graph.value) ?? []).join() === "0,node,0,0,0,edge"
   }
 })
 
