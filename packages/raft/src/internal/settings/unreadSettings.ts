@@ -1,0 +1,75 @@
+/**
+ * Warns about a setting that a `ConfigProvider` holds in a form that is not read. A node that has run with such a
+ * setting would change its ID or its directory if the setting were read, and stop if it were rejected.
+ *
+ * `RAFT_ID` is read at the path `RAFT`, `ID`. The environment splits its names in the same way, but
+ * `ConfigProvider.fromUnknown({ RAFT_ID })` and `ConfigProvider.fromDir` keep the key joined.
+ */
+import type * as ConfigProvider from "effect/ConfigProvider"
+import * as Effect from "effect/Effect"
+import * as SettingText from "./settingText.ts"
+
+type Path = ReadonlyArray<string>
+type Load = (path: Path) => Effect.Effect<ConfigProvider.Node | undefined>
+
+export interface Setting {
+  readonly prefix: Path
+  /** The paths at which the setting is read. The first one is in upper case. */
+  readonly read: readonly [Path, ...ReadonlyArray<Path>]
+  /** The paths that the provider lists for the setting, in any spelling. */
+  readonly listed: ReadonlyArray<Path>
+  /** The listed paths under `prefix` that name no setting. */
+  readonly unknown: ReadonlyArray<Path>
+}
+
+export const isJoined = (path: Path): boolean => path.some((key) => key.includes("_"))
+
+/** The spellings that work for the setting at `path`. */
+export const remedy = (path: Path): string => {
+  const nested = path.reduceRight((inner, key) => `{ ${key}: ${inner} }`, "…")
+  return `nest the keys, as in ${nested}, or pass the variables as strings to ConfigProvider.fromEnvRecord`
+}
+
+/** Finds a joined key with a value that none of the setting's own paths has. */
+const findJoined = Effect.fnUntraced(function*(load: Load, { listed, prefix, read }: Setting) {
+  // `ConfigProvider.orElse` lists only the keys of its first provider, so also look up the usual spellings.
+  const usual = read.flatMap((path) => [[path.join("_")], [...prefix, path.slice(prefix.length).join("_")]])
+  for (const path of [...listed, ...usual].filter(isJoined)) {
+    const found = yield* load(path)
+    if (found === undefined) continue
+    const own = yield* Effect.forEach(read, load)
+    if (!own.some((node) => node !== undefined && node.value === found.value)) return path
+  }
+  return undefined
+})
+
+/** Whether the value is a list or an object, as in `{ RAFT: { MEMBERS: ["n1=a:7101"] } }`. */
+const isStructured = Effect.fnUntraced(function*(load: Load, { read, unknown }: Setting) {
+  const own = yield* Effect.forEach(read, load)
+  if (own.some((node) => node?.value !== undefined)) return false
+  if (own.some((node) => node?._tag === "Array")) return true
+  const fields = unknown.filter((field) => read.some((path) => path.every((key, i) => key === field[i])))
+  // In the environment, another program's variable `RAFT_CLUSTER_NAME` also looks like a field of `RAFT_CLUSTER`.
+  const variables = yield* Effect.forEach(fields, (path) => load([path.join("_")]))
+  const values = yield* Effect.forEach(fields, load)
+  return values.some((node, i) => node?.value !== undefined && variables[i] === undefined)
+})
+
+const ignored = (path: Path, reason: string, correction: string) =>
+  Effect.logWarning(
+    `${SettingText.visible(path.join("."))} is ignored, because ${reason}. Remove it, or check that its value suits ` +
+      `the existing data and ${correction}`
+  )
+
+/** Logs at most one warning, which never shows the value. */
+export const warn = Effect.fnUntraced(function*(provider: ConfigProvider.ConfigProvider, setting: Setting) {
+  // A provider may reject a path that it does not know, which must not stop a node.
+  const load: Load = (path) => Effect.catchCause(provider.load(path), () => Effect.undefined)
+  const [path] = setting.read
+  const joined = yield* findJoined(load, setting)
+  if (joined !== undefined) {
+    yield* ignored(joined, "the ConfigProvider does not split its keys at underscores", remedy(path))
+  } else if (yield* isStructured(load, setting)) {
+    yield* ignored(path, "its value is a list or an object", "write it as one string, as in an environment variable")
+  }
+})
