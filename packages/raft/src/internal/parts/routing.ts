@@ -1,13 +1,7 @@
 /** Delegates a command's admission check and stuck-entry handling to the state machine that owns the command. */
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
-import {
-  type CommandCheck,
-  CommandUnsupported,
-  type Obstacle,
-  type StateMachine,
-  type StuckEntries
-} from "../../StateMachine.ts"
+import { type CommandCheck, CommandUnsupported, type StateMachine, type StuckEntries } from "../../StateMachine.ts"
 import * as TypedCommands from "../commands/changes/typedCommands.ts"
 import { notRunning } from "../commands/services/serviceList.ts"
 import * as CommandFormat from "./commandFormat.ts"
@@ -28,11 +22,10 @@ export interface CheckOptions {
   readonly isSettled: () => boolean
 }
 
-const foreign: Obstacle = { reason: "the command belongs to no service of this node", isFinal: true }
-
 /** Combines the admission checks of the state machines, and rejects commands that some member would not apply. */
 export const checkFor =
   ({ isSettled, parts, pending, typed }: CheckOptions): NonNullable<Machine["checkFor"]> => (others, agreed) => {
+    const foreign = TypedCommands.foreignTo(typed === undefined ? "only parts" : "typed services")
     const ofTyped = typed?.checkFor?.(others, agreed)
     const ofParts = parts.map((part) => ({ part, check: part.machine.checkFor?.(others, agreed) }))
     const isUniform = ofTyped?.isUniform !== false && ofParts.every(({ check }) => check?.isUniform !== false)

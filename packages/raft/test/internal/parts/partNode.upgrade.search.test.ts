@@ -138,7 +138,7 @@ it.effect("bytes of no service are rejected before they enter the log", () =>
     yield* run(counter.Add({ amount: 1 }))
     const { last } = yield* raft.status
     for (const command of ["", "text", Uint8Array.of(0xff, 0x50, 1, 0x78)]) {
-      assert.include(String(yield* result(raft.propose(command))), "belongs to no service")
+      assert.include(String(yield* result(raft.propose(command))), "which hosts typed services")
     }
     assert.strictEqual((yield* raft.status).last, last)
   })))

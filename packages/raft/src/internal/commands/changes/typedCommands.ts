@@ -1,6 +1,7 @@
 /**
  * Separates the commands of typed services from the commands of parts, such as SQL. A typed command is a JSON array.
  */
+import type { Obstacle } from "../../../StateMachine.ts"
 import { PackedCommands } from "../../machine/packedCommands.ts"
 import type { AppliedEntries } from "./changeBuffer.ts"
 
@@ -8,6 +9,13 @@ const bracket = 0x5b
 
 export const isTyped = (command: Uint8Array | string): boolean =>
   typeof command === "string" ? command.startsWith("[") : command[0] === bracket
+
+/** Rejects bytes that are no command of a node of services. */
+export const foreignTo = (hosted: "typed services" | "only parts"): Obstacle => ({
+  reason: `the command belongs to no service of this node, which hosts ${hosted}: call the service's client instead ` +
+    "of raft.propose. To run your own state machine, use RaftNode.serveStateMachine or a Part",
+  isFinal: true
+})
 
 /** JSON whitespace, and the bytes of a UTF-8 byte order mark. */
 const padding = [0x09, 0x0a, 0x0d, 0x20, 0xef, 0xbb, 0xbf]
