@@ -33,7 +33,7 @@ it.effect.each([[], ["app.db"], ["app.db", "mine.db"], ["mine-lock"]].map((files
       ]
       for (const command of commands) {
         const { code, err } = yield* effectRaft(...command)
-        assert.include(err, "keeps its log in the layer in its `storage` option", command.join(" "))
+        assert.include(err, "keeps its log in a custom Storage layer", command.join(" "))
         assert.notMatch(err, /not a node's data directory|Recovery steps/)
         assert.strictEqual(code, 2)
       }

@@ -36,7 +36,7 @@ import * as Random from "effect/Random"
 import * as References from "effect/References"
 import * as History from "./History.ts"
 import * as Divergence from "./internal/testCluster/divergence.ts"
-import type { Release } from "./internal/testCluster/nodeVersions.ts"
+import type { AnyNode, AnyRelease, Release } from "./internal/testCluster/nodeVersions.ts"
 import * as RecoveryCheck from "./internal/testCluster/recoveryCheck.ts"
 import * as RemoteClients from "./internal/testCluster/remoteClients.ts"
 import { type Request, RequestTimes } from "./internal/testCluster/requestTimes.ts"
@@ -73,10 +73,11 @@ export interface Subject<
   Action,
   Result,
   Node = NodeLayer<Self>,
-  Specification = Model<State, Action, Result>
+  Specification = Model<State, Action, Result>,
+  Older = Release<Self>
 > {
   readonly service: Context.Key<Self, Service>
-  /** The node layer as in production: `RaftNode.layerSimulated(services)`, or `Counter.layer` without `RaftNode`. */
+  /** The node layer as in production: `RaftNode.serve(services)`, or `Counter.layer` without `RaftNode`. */
   readonly layer: Node
   /** Creates the remote clients (`outside`). Default: `Replicated.client` with `service`. */
   readonly client?: Release<Self>["client"]
@@ -84,7 +85,7 @@ export interface Subject<
    * Older versions of the nodes, oldest first. All nodes start on the oldest version. `Nemesis.upgrade` moves nodes
    * between versions, and after the faults every node is upgraded to `layer`.
    */
-  readonly releases?: ReadonlyArray<Release<Self>>
+  readonly releases?: ReadonlyArray<Older>
   /** The sequential specification of the service. To model expiry, pass a `TimedModel`. */
   readonly model: Specification
   /** Generates a client's next request. Use Effect's `Random` for random choices. */
@@ -100,8 +101,9 @@ type AnySubject<Self, Service, State, Action, Result> = Subject<
   State,
   Action,
   Result,
-  Release<NoInfer<Self>>["layer"],
-  TimedModel<State, Action, Result>
+  AnyNode<NoInfer<Self>>,
+  TimedModel<State, Action, Result>,
+  AnyRelease<Self>
 >
 
 /**

@@ -3,23 +3,18 @@ import * as Address from "@effect-raft/transport/Address"
 import * as TcpOptions from "@effect-raft/transport/TcpOptions"
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import { reject } from "effect-raft/shared/NodeSettings"
-import { Transport } from "effect-raft/Transport"
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 
-export interface Options {
+export interface Listening {
+  readonly listen?: string | undefined
+  readonly allowsInsecure?: boolean | undefined
+}
+
+export interface Options extends Listening {
   readonly id: string | undefined
   /** This node's address in the list of members. */
   readonly listed: string | undefined
-  readonly listen: string | undefined
-  readonly allowsInsecure: boolean | undefined
-}
-
-export interface Network<E, R> {
-  readonly transport: Layer.Layer<Transport, E, R>
-  /** Where other nodes reach this one. Undefined if only the application's transport knows that. */
-  readonly address: string | undefined
 }
 
 const rejectExposed = (tcp: TcpOptions.TcpOptions, { allowsInsecure = false, id }: Options) => {
@@ -38,24 +33,28 @@ const rejectExposed = (tcp: TcpOptions.TcpOptions, { allowsInsecure = false, id 
   )
 }
 
+/** Returns the transport, and the address at which other nodes reach it. */
 export const overTcp = Effect.fnUntraced(function*(options: Options) {
   const { options: tcp, transport } = yield* TcpTransport.makeConfig(options.listen ?? options.listed)
   yield* rejectExposed(tcp, options)
-  return { transport: Layer.succeed(Transport, transport), address: options.listed ?? tcp.listen }
+  return { transport, address: options.listed ?? tcp.listen }
 })
 
-/** The variables only cause a warning, because the application's layer may wrap `TcpTransport.layerConfig`. */
-export const over = Effect.fnUntraced(function*<E, R>(transport: Layer.Layer<Transport, E, R>, options: Options) {
+/**
+ * Returns the address of a node on the application's transport, if the list of members has it. The variables only cause
+ * a warning, because that transport may wrap `TcpTransport.layerConfig`.
+ */
+export const withoutTcp = Effect.fnUntraced(function*(options: Options) {
   const duty = "That layer is responsible for listening, authentication and encryption"
   if (options.listen !== undefined || options.allowsInsecure !== undefined) {
     const name = options.listen === undefined ? "`allowsInsecure` (RAFT_ALLOWS_INSECURE)" : "`listen`"
-    return yield* reject(`${name} configures TCP, which the \`transport\` option replaces: remove it. ${duty}`)
+    return yield* reject(`${name} configures TCP, which your Transport layer replaces: remove it. ${duty}`)
   }
   const provider = yield* ConfigProvider.ConfigProvider
   if ((yield* Effect.orElseSucceed(provider.load(["RAFT", "TCP"]), () => undefined)) !== undefined) {
     yield* Effect.logWarning(
-      `the RAFT_TCP_* variables have no effect, unless the layer in the \`transport\` option reads them. ${duty}`
+      `the RAFT_TCP_* variables have no effect, unless your Transport layer reads them. ${duty}`
     )
   }
-  return { transport, address: options.listed }
+  return options.listed
 })

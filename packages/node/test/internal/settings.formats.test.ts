@@ -5,7 +5,7 @@ import { ConfigProvider, Duration, Effect } from "effect"
 import { RaftConfig } from "effect-raft"
 import { readFileSync } from "node:fs"
 import * as TcpConfig from "../../../transport/src/internal/envConfig.ts"
-import * as Settings from "../../src/internal/settings.ts"
+import * as Shorthand from "../../src/internal/shorthand.ts"
 
 const withEnvironment = (env: Record<string, string>) =>
   Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromEnvRecord(env))
@@ -100,12 +100,12 @@ describe.each(groups)("the numbers under $prefix", ({ make, names, prefix, read 
     }))
 })
 
-const settings = Settings.read({ directory: "data" })
+const settings = Shorthand.read({ directory: "data" })
 const booleans: Record<string, Effect.Effect<boolean | undefined, Error>> = {
   RAFT_exitOnFatal: Effect.map(settings, ({ node }) => node.exitOnFatal),
   RAFT_endsProcess: Effect.map(settings, ({ node }) => node.exitOnFatal),
   RAFT_allowsRemoteChanges: Effect.map(settings, ({ node }) => node.allowsRemoteChanges),
-  RAFT_allowsInsecure: Settings.read({ directory: "data", id: "n1", listen: "0.0.0.0:7101" }).pipe(
+  RAFT_allowsInsecure: Shorthand.read({ directory: "data", id: "n1", listen: "0.0.0.0:7101" }).pipe(
     Effect.as(true),
     Effect.catchIf(({ message }) => message.includes("could act as a node"), () => Effect.succeed(false))
   ),

@@ -3,11 +3,12 @@ import { assert, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Layer, Logger } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { inspect, parseEnv } from "node:util"
-import * as Settings from "../../src/internal/settings.ts"
+import type * as Settings from "../../src/internal/settings.ts"
+import * as Shorthand from "../../src/internal/shorthand.ts"
 
 const read = (env: Record<string, string | undefined>, options: Partial<Settings.Options> & Settings.Layers = {}) =>
   Effect.provide(
-    Settings.read({ directory: "data", ...options }),
+    Shorthand.read({ directory: "data", ...options }),
     ConfigProvider.layer(ConfigProvider.fromEnvRecord(env))
   )
 
@@ -102,6 +103,14 @@ it.effect.each([
       assert.notMatch(error.message + inspect(error), /q3Zk|7yRc/i)
     }
   }))
+
+it.effect("names the `members` option, and not its variable, if RAFT_PEERS conflicts with it", () =>
+  Effect.map(
+    Effect.flip(
+      read({ RAFT_ID: "a", RAFT_PEERS: "a=127.0.0.1:1" }, { members: [{ id: "a", address: "127.0.0.1:1" }] })
+    ),
+    ({ message }) => assert.include(message, "both the `members` option and RAFT_PEERS are set")
+  ))
 
 const transport = Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())
 

@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Logger, Scope } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, RaftConfig } from "effect-raft"
 import { TestClock } from "effect/testing"
+import * as Hosts from "../../src/internal/hosts.ts"
 import * as Startup from "../../src/internal/startup.ts"
 
 it.effect("a node that has been added logs the progress of its snapshot, and the loss of its leader", () =>
@@ -10,13 +11,12 @@ it.effect("a node that has been added logs the progress of its snapshot, and the
     const lines: Array<string> = []
     const network = Layer.succeed(MemoryNetwork.MemoryNetwork, MemoryNetwork.make({ delay: [200, 200] }))
     const start = (node: Raft.Options) =>
-      Startup.layer([], {
+      Startup.layer(Hosts.ofServices([]), {
         node,
-        migrate: undefined as Effect.Effect<void> | undefined,
         layers: Layer.mergeAll(
           Layer.fresh(MemoryStorage.layer),
           Layer.provide(MemoryNetwork.layerTransport, network),
-          RaftConfig.layer({ entriesKept: 1, snapshotChunkBytes: 1 })
+          Layer.orDie(RaftConfig.layer({ entriesKept: 1, snapshotChunkBytes: 1 }))
         )
       }).pipe(
         Layer.provide(Logger.layer([Logger.make(({ message }) => lines.push(`${message}`))])),

@@ -7,12 +7,13 @@
  *
  * @since 0.8.0
  */
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import { hostOf } from "effect-raft/shared/PeerList"
 import type { Identity, Loaded, Storage, StorageError } from "effect-raft/Storage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
-import { basename, dirname, join } from "node:path"
+import { basename, dirname, join, resolve } from "node:path"
 import { failed } from "../internal/disk/file.ts"
 import { realPathOf } from "../internal/disk/lockFile.ts"
 import * as FindLogs from "../internal/inspection/findLogs.ts"
@@ -96,10 +97,25 @@ const logIgnored = (own: string, others: ReadonlyArray<Found>) =>
       "Stop the node, move the files of the unwanted log out of the directory, and start with the storage that remains"
   )
 
+/** Attached to a backend's `open`, so that a wrapper which opens something else does not inherit it. */
+const ownLog = PackageCopies.attachment<Log>("OwnLog")
+
+/**
+ * Whether a storage keeps its log in or below the directory. Undefined for a custom storage.
+ *
+ * @since 0.11.0
+ */
+export const isInside = (storage: Storage["Service"], directory: string): boolean | undefined => {
+  const own = ownLog.find(storage.open)
+  if (own === undefined) return undefined
+  const isAtOrBelow = (path: string): boolean =>
+    isSame(path, resolve(directory)) || (dirname(path) !== path && isAtOrBelow(dirname(path)))
+  return isAtOrBelow(resolve(placeOf(own)))
+}
+
 /** Applies the rule to the backend that stores `own`. */
-export const guardBackend = (storage: Storage["Service"], own: Log): Storage["Service"] => ({
-  ...storage,
-  open: Effect.fnUntraced(function*(identity: Identity) {
+export const guardBackend = (storage: Storage["Service"], own: Log): Storage["Service"] => {
+  const open = Effect.fnUntraced(function*(identity: Identity) {
     const host = yield* Host
     host?.report(own)
     const [place, isNew] = [placeOf(own), !FindLogs.exists(own)]
@@ -114,7 +130,8 @@ export const guardBackend = (storage: Storage["Service"], own: Log): Storage["Se
     yield* logIgnored(describe(own), withoutOwnMarker(others, loaded))
     return loaded
   })
-})
+  return { ...storage, open: ownLog.attach(open, own) }
+}
 
 /** Applies the rule to any storage of the node that owns `directory`. A volatile storage leaves no data to hide. */
 export const guardNode = (storage: Storage["Service"], directory: string, isVolatile: boolean): Storage["Service"] => ({
@@ -124,7 +141,7 @@ export const guardNode = (storage: Storage["Service"], directory: string, isVola
     const host = { directory, report: (log: Log) => void reported.push(log) }
     const loaded = yield* Effect.provideService(storage.open(identity), Host, host)
     const [own] = reported
-    const where = own === undefined ? "the layer in its `storage` option" : describe(own)
+    const where = own === undefined ? "a custom Storage layer" : describe(own)
     if (own === undefined) {
       // A refused storage stays empty, so the next start is refused too.
       const isNew = loaded.hardState.term === 0 && loaded.log.last === 0

@@ -6,6 +6,7 @@ import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import * as TestNodes from "../../../../raft/test/clusters/TestNodes.ts"
 import * as AutoMembership from "../../../src/internal/autoMembership/autoMembership.ts"
+import * as Hosts from "../../../src/internal/hosts.ts"
 import * as Startup from "../../../src/internal/startup.ts"
 
 const members = ["n1", "n2", "n3"].map((name) => ({ id: `${name}-0000000a`, address: `${name}:1` }))
@@ -15,9 +16,8 @@ const logOf = Effect.fnUntraced(function*(wrap: (raft: Raft.Raft["Service"]) => 
   const lines: Array<string> = []
   const network = Layer.succeed(MemoryNetwork.MemoryNetwork, MemoryNetwork.make({ delay: [1, 1] }))
   const transport = yield* Layer.build(Layer.provide(MemoryNetwork.layerTransport, network))
-  yield* Startup.layer([], {
+  yield* Startup.layer(Hosts.ofServices([]), {
     node: { id: "n1-0000000a", bootstrap: { members } },
-    migrate: undefined as Effect.Effect<void> | undefined,
     layers: Layer.merge(MemoryStorage.layer, Layer.succeedContext(transport)),
     join: AutoMembership.start({ peers: [], cluster: undefined, electionTimeout: 500 }).pipe(
       Effect.updateService(Raft.Raft, wrap),

@@ -1,15 +1,26 @@
 /** Tracks the application version that each node runs. */
 import type * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
+import { forTest, NodeSettings } from "effect-raft/shared/NodeSettings"
 import type { Storage } from "effect-raft/Storage"
 import type { Transport, TransportError } from "effect-raft/Transport"
 import * as Effect from "effect/Effect"
-import type * as Layer from "effect/Layer"
+import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 
+type Requiring<Self, E> = Layer.Layer<Self | Raft.Raft, E, Storage | Transport | NodeSettings>
+
+/** The layer of a node, such as `RaftNode.serve(services)`, or a function that creates it, such as `Counter.layer`. */
+export type AnyNode<Self, E = unknown> = Requiring<Self, E> | ((options: Raft.Options) => Requiring<Self, E>)
+
+export type AnyRelease<Self> = Release<Self, AnyNode<Self>>
+
 /** One version of a service's nodes and clients. */
-export interface Release<Self> {
-  readonly layer: (options: Raft.Options) => Layer.Layer<Self | Raft.Raft, unknown, Storage | Transport>
+export interface Release<
+  Self,
+  Node = (options: Raft.Options) => Layer.Layer<Self | Raft.Raft, unknown, Storage | Transport>
+> {
+  readonly layer: Node
   /** Replaces `Replicated.handleRequest`, for nodes built on another version of effect-raft. */
   readonly handleRequest?: typeof Replicated.handleRequest
   /** @deprecated Use `handleRequest`. */
@@ -22,18 +33,19 @@ export interface Release<Self> {
 
 export class NodeVersions<Self> {
   /** Oldest first. */
-  private readonly all: ReadonlyArray<Release<Self>>
+  private readonly all: ReadonlyArray<AnyRelease<Self>>
   /** The index of each node's version. Nodes start on the oldest. */
   private readonly indexes = new Map<string, number>()
 
-  constructor(all: ReadonlyArray<Release<Self>>) {
+  constructor(all: ReadonlyArray<AnyRelease<Self>>) {
     this.all = all
   }
 
   layerOf(id: string, options: Raft.Options) {
     const version = this.all[this.indexes.get(id) ?? 0]
     if (version === undefined) throw new Error("no version is configured")
-    return version.layer(options)
+    const node = typeof version.layer === "function" ? version.layer(options) : version.layer
+    return Layer.provide(node, Layer.succeed(NodeSettings, forTest(options)))
   }
 
   answerOf(id: string): typeof Replicated.handleRequest {

@@ -2,16 +2,14 @@
 import type * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import type * as Raft from "effect-raft/Raft"
 import type * as RaftConfig from "effect-raft/RaftConfig"
-import type { Storage } from "effect-raft/Storage"
-import type { Transport } from "effect-raft/Transport"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import type * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as Simulation from "../../Simulation.ts"
 import * as Divergence from "./divergence.ts"
 import { NodeStarts } from "./nodeStarts.ts"
+import type { AnyNode } from "./nodeVersions.ts"
 import { SimulatedCluster, type Traits } from "./simulatedCluster.ts"
 import { type StartDate, startOf } from "./startDate.ts"
 import * as TrackedNetwork from "./trackedNetwork.ts"
@@ -200,8 +198,9 @@ const clusterOf = <Services>(
  * Starts an in-memory cluster (three nodes by default) and runs `program` against it in virtual time. The run is
  * deterministic, and an hour takes less than a second. It works in any test, with or without `it.effect`.
  *
- * `layer` is your node layer, as in production, such as `Counter.layer`. If your nodes also run other layers, pass a
- * function that combines them.
+ * `layer` is your node, as in production: `RaftNode.serve(services)`, with any layers on top of it. The cluster
+ * provides each node's storage, transport and settings. You can also pass a function of a node's options, such as
+ * `Counter.layer`.
  *
  * **Example** (The leader stops)
  *
@@ -224,7 +223,7 @@ const clusterOf = <Services>(
  * @since 0.3.0
  */
 export const scenario = <Services, LayerError, A, E>(
-  layer: (options: Raft.Options) => Layer.Layer<Services | Raft.Raft, LayerError, Storage | Transport>,
+  layer: AnyNode<Services, LayerError>,
   program: (
     cluster: ScenarioCluster<Services, ScenarioHost<Services>>
   ) => Effect.Effect<A, E, Simulation.Simulation | Scope.Scope>,

@@ -24,7 +24,7 @@ import { SimulatedHost } from "../simulation/simulatedHost.ts"
 import * as Backup from "./backup.ts"
 import { Disks } from "./disks.ts"
 import * as Divergence from "./divergence.ts"
-import { NodeVersions, type Release } from "./nodeVersions.ts"
+import { type AnyRelease, NodeVersions } from "./nodeVersions.ts"
 import type { Restoration } from "./restoreCheck.ts"
 import { Web } from "./simulatedHttp.ts"
 import { until } from "./waitUntil.ts"
@@ -42,7 +42,7 @@ export type Traits = Pick<Membership.Member, "priority" | "isWitness" | "metadat
 
 export interface Options<Self> {
   /** The versions, oldest first. Nodes start on the oldest. */
-  readonly releases: ReadonlyArray<Release<Self>>
+  readonly releases: ReadonlyArray<AnyRelease<Self>>
   /** The key of the service that a `Nemesis.Fault` can access as `Running.service`. */
   readonly key?: Context.Key<Self, unknown>
   /** The initial members. */

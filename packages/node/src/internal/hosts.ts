@@ -1,0 +1,47 @@
+/** What a node runs: a list of services with their migrator, or the application's own state machine. */
+import type * as Locks from "effect-raft/Locks"
+import * as Raft from "effect-raft/Raft"
+import type { Fatal, MembershipError } from "effect-raft/RaftError"
+import * as Replicated from "effect-raft/Replicated"
+import type { ReplicatedCron } from "effect-raft/ReplicatedCron"
+import { StateMachine } from "effect-raft/StateMachine"
+import type { Storage, StorageError } from "effect-raft/Storage"
+import type { Transport, TransportError } from "effect-raft/Transport"
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type { Scope } from "effect/Scope"
+import * as HostedServices from "./hostedServices.ts"
+import * as Migration from "./migration.ts"
+
+export type NodeError = StorageError | TransportError | MembershipError
+
+export interface Host<A, E, R> {
+  readonly node: (options: Raft.Options) => Layer.Layer<A | Raft.Raft, NodeError, Storage | Transport>
+  /** Runs once the node is ready, and before its dependents start. */
+  readonly prepare: (
+    services: Context.Context<A | Raft.Raft>,
+    stopNode: Effect.Effect<void>
+  ) => Effect.Effect<void, E, R>
+}
+
+type Hosted<Self> = Self | ReplicatedCron | Locks.Locks
+
+export const ofServices = <Self, E = never, R = never>(
+  listed: ReadonlyArray<Replicated.NodeLayer<never>>,
+  migrate?: Effect.Effect<unknown, E, R>
+): Host<Hosted<Self>, E | Fatal | Locks.Lost, Exclude<Exclude<R, Scope>, Hosted<Self> | Raft.Raft>> => ({
+  // The cast is safe: the list has the layer of each service, of the locks and of cron, unless the application retires
+  // it.
+  node: (options) =>
+    Replicated.node(HostedServices.of(listed), options) as ReturnType<Replicated.NodeLayer<Hosted<Self>>>,
+  prepare: (services, stopNode) =>
+    migrate === undefined
+      ? Effect.void
+      : Migration.run(services, Effect.provideContext(Effect.scoped(migrate), services), stopNode)
+})
+
+export const ofStateMachine = (machine: StateMachine["Service"]): Host<never, never, never> => ({
+  node: (options) => Layer.provide(Raft.layer({ forwards: true, ...options }), Layer.succeed(StateMachine, machine)),
+  prepare: () => Effect.void
+})

@@ -1,0 +1,154 @@
+/** `serve` on production settings. */
+import { RaftNode } from "@effect-raft/node"
+import { FileStorage } from "@effect-raft/storage"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
+import { Storage } from "effect-raft/Storage"
+import { Transport } from "effect-raft/Transport"
+import { readdirSync } from "node:fs"
+import { join } from "node:path"
+import { temporaryDirectory } from "../../storage/test/temporaryDirectory.ts"
+import { count, custom, environment, node, transport, visit, Visits, warningsOf } from "./fixtures/Served.ts"
+
+const listen = "127.0.0.1:0"
+const settings = (directory: string) => RaftNode.layerSettings({ directory, exitOnFatal: false })
+const production = (directory: string, tcp = RaftNode.layerTcp({ listen })) =>
+  Layer.provideMerge(Layer.merge(RaftNode.layerFiles, tcp), settings(directory))
+
+it.live("shares its data with RaftNode.layer", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const shorthand = RaftNode.layer([Visits.layer], { directory, listen })
+    assert.strictEqual(yield* Effect.provide(visit, shorthand), 1)
+    assert.strictEqual(yield* Effect.provide(visit, Layer.provide(node, production(directory))), 2)
+    assert.strictEqual(yield* Effect.provide(visit, shorthand), 3)
+    assert.deepStrictEqual(readdirSync(directory), ["raft"])
+  }))
+
+it.live("runs a custom state machine on the same files, TCP and variables", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const env = environment({ RAFT_DIRECTORY: directory, RAFT_CLUSTER: "words", RAFT_TCP_LISTEN: listen })
+    const layer = custom.pipe(Layer.provide(production("unused", RaftNode.layerTcp())), Layer.provide(env))
+    for (const total of [1, 2]) assert.strictEqual(yield* Effect.provide(count, layer), total)
+    assert.deepStrictEqual(readdirSync(directory), ["raft"])
+    assert.notInclude(yield* warningsOf(layer), "RAFT_")
+  }))
+
+it.live("writes no file on a provided MemoryStorage", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const layer = Layer.provide(node, [MemoryStorage.layer, transport, settings(directory)])
+    assert.strictEqual(yield* Effect.provide(visit, layer), 1)
+    assert.deepStrictEqual(readdirSync(directory), [])
+  }))
+
+it.live("starts one node for each NodeSettings in one build", () =>
+  Effect.gen(function*() {
+    const root = yield* temporaryDirectory
+    const members = ["a", "b", "c"].map((id) => ({ id, address: id }))
+    const totals: Array<number> = []
+    const member = ({ id }: { id: string }) =>
+      Layer.effectDiscard(Effect.map(visit, (total) => totals.push(total))).pipe(
+        Layer.provide(node),
+        Layer.provide([RaftNode.layerFiles, MemoryNetwork.layerTransport]),
+        Layer.provide(RaftNode.layerSettings({ id, members, directory: join(root, id), exitOnFatal: false }))
+      )
+    yield* Layer.build(Layer.provide(Layer.mergeAll(Layer.empty, ...members.map(member)), MemoryNetwork.layer()))
+    assert.deepStrictEqual([totals.sort(), readdirSync(root).sort()], [[1, 2, 3], ["a", "b", "c"]])
+  }))
+
+it.live("refuses to listen beyond loopback without a secret", () =>
+  Effect.gen(function*() {
+    const layers = production(yield* temporaryDirectory, RaftNode.layerTcp({ listen: "0.0.0.0:0" }))
+    assert.include((yield* Effect.flip(Layer.build(layers))).message, "could act as a node")
+  }))
+
+it.live("keeps the address of layerTcp if the application wraps that transport", () =>
+  Effect.gen(function*() {
+    const wrapped = Layer.provide(
+      Layer.effect(Transport, Transport.useSync((tcp) => ({ ...tcp }))),
+      RaftNode.layerTcp({ listen })
+    )
+    const layer = Layer.provide(node, production(yield* temporaryDirectory, wrapped))
+    const { members } = yield* Effect.provide(Raft.Raft.use((raft) => raft.status), layer)
+    assert.strictEqual(members[0]?.address, listen)
+  }))
+
+it.live("refuses a new log that would hide the data in its directory", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    yield* Effect.provide(visit, Layer.provide(node, production(directory)))
+    const error = yield* Effect.flip(
+      Layer.build(Layer.provide(node, [MemoryStorage.layer, transport, settings(directory)]))
+    )
+    assert.include(error.message, "a new log would hide the data")
+  }))
+
+describe("RAFT_DIRECTORY", () => {
+  const files = (directory: string) => FileStorage.layer({ directory: join(directory, "logs", "main") })
+  const wrap = <E, R>(layer: Layer.Layer<Storage, E, R>) =>
+    Layer.provide(
+      Layer.effect(Storage, Storage.useSync((inner) => ({ ...inner, open: (id) => inner.open(id) }))),
+      layer
+    )
+  const following = Layer.unwrap(Effect.map(RaftNode.directory, files))
+
+  it.live.each<[string, (old: string, moved: string) => Layer.Layer<Storage, unknown, RaftNode.NodeSettings>, boolean]>(
+    [
+      ["a storage with a fixed path elsewhere", files, false],
+      ["a custom storage that has not read the directory", (old) => wrap(files(old)), false],
+      ["a storage with a fixed path inside it", (_, moved) => files(moved), true],
+      ["a storage that follows it", () => following, true],
+      ["a custom storage that follows it", () => wrap(following), true],
+      ["a storage in memory", () => MemoryStorage.layer, true]
+    ]
+  )("beside %s", ([, storage, starts]) =>
+    Effect.gen(function*() {
+      const [old, moved] = [yield* temporaryDirectory, yield* temporaryDirectory]
+      const layer = node.pipe(
+        Layer.provide([storage(old, moved), transport]),
+        Layer.provide(Layer.provide(settings(old), environment({ RAFT_DIRECTORY: moved })))
+      )
+      const outcome = yield* Effect.match(Effect.provide(visit, layer), { onSuccess: String, onFailure: String })
+      assert.match(outcome, starts ? /^1$/ : /keeps its log elsewhere.*RaftNode.directory/)
+      assert.deepStrictEqual(readdirSync(old), [])
+    }))
+})
+
+it.live("reads the tuning variables with the ConfigProvider of its settings", () =>
+  Effect.gen(function*() {
+    const own = Layer.provide(settings(yield* temporaryDirectory), environment({ RAFT_HEARTBEAT_INTERVAL: "soon" }))
+    const error = yield* Effect.flip(Layer.build(Layer.provide(node, [MemoryStorage.layer, transport, own])))
+    assert.include(error.message, "RAFT_HEARTBEAT_INTERVAL")
+  }))
+
+it.live("warns about variables that reach the node, but not its settings", () =>
+  Effect.gen(function*() {
+    const layers = [
+      MemoryStorage.layer,
+      transport,
+      settings(yield* temporaryDirectory),
+      environment({ RAFT_ID: "a" })
+    ] as const
+    assert.include(yield* warningsOf(Layer.provide(node, [...layers])), "Provide the ConfigProvider after")
+  }))
+
+it.live("RaftNode.layer warns about each layer that it ignores, but not about one that an option may use", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const onDisk = Layer.provide(RaftNode.layer([], { directory, listen }), [MemoryStorage.layer, transport])
+    assert.match(yield* warningsOf(onDisk), /ignores the Storage.*RaftNode.serve.*\n.*ignores the Transport/)
+    assert.deepStrictEqual(readdirSync(directory), ["raft"])
+    const required = Layer.provide(RaftNode.layer([], { directory, transport }), transport)
+    assert.notInclude(yield* warningsOf(required), "ignores")
+  }))
+
+it.live("RaftNode.layer leaves a provided Transport to `migrate`", () =>
+  Effect.gen(function*() {
+    const client = Transport.of({ join: MemoryNetwork.make().join })
+    const migrate = Transport.useSync((found) => assert.strictEqual(found, client))
+    const layer = RaftNode.layer([], { directory: yield* temporaryDirectory, listen, migrate })
+    yield* Layer.build(Layer.provide(layer, Layer.succeed(Transport, client)))
+  }))

@@ -1,0 +1,121 @@
+/** `serve` on layers in memory. */
+import { RaftNode } from "@effect-raft/node"
+import { TestCluster } from "@effect-raft/testing"
+import { assert, describe, expectTypeOf, it } from "@effect/vitest"
+import { Context, Effect, Layer } from "effect"
+import { MemoryStorage, Raft } from "effect-raft"
+import type { Storage } from "effect-raft/Storage"
+import type { Transport } from "effect-raft/Transport"
+import { count, counter, custom, environment, node, transport, visit, Visits, warningsOf } from "./fixtures/Served.ts"
+
+const inTest = Layer.provide(node, RaftNode.layerTest)
+
+it("requires its storage, transport and settings", () => {
+  expectTypeOf<Layer.Services<typeof node>>().toEqualTypeOf<Storage | Transport | RaftNode.NodeSettings>()
+  expectTypeOf<Layer.Services<typeof inTest>>().toEqualTypeOf<never>()
+})
+
+it.layer(Layer.provide(inTest, environment({ RAFT_MEMBERS: "invalid", RAFT_HEARTBEAT_INTERVAL: "invalid" })))((it) => {
+  it.effect("runs on layerTest, which reads no variable", () =>
+    Effect.map(visit, (total) => assert.strictEqual(total, 1)))
+})
+
+it.effect("starts empty on each build of layerTest", () =>
+  Effect.gen(function*() {
+    for (const _ of [1, 2]) assert.strictEqual(yield* Effect.provide(visit, inTest), 1)
+  }))
+
+it.effect("uses a storage that is provided before layerTest", () =>
+  Effect.gen(function*() {
+    const onDisk = node.pipe(
+      Layer.provide(MemoryStorage.layerDisk(MemoryStorage.makeDisk())),
+      Layer.provide(RaftNode.layerTest)
+    )
+    assert.notInclude(yield* warningsOf(onDisk), "ignores")
+    for (const total of [1, 2]) assert.strictEqual(yield* Effect.provide(visit, onDisk), total)
+  }))
+
+it.effect("is one node for all layers that depend on it", () =>
+  Effect.gen(function*() {
+    const user = () => Layer.provide(Layer.effectDiscard(visit), Layer.provide(node, RaftNode.layerTest))
+    assert.strictEqual(yield* Effect.provide(visit, Layer.mergeAll(user(), user(), inTest)), 3)
+  }))
+
+it.effect.each([["RaftNode.layerFiles", RaftNode.layerFiles], ["RaftNode.layerTcp", RaftNode.layerTcp()]] as const)(
+  "%s asks for production settings in a test",
+  ([, layer]) =>
+    Effect.gen(function*() {
+      const error = yield* Effect.flip(
+        Layer.build(Layer.provide(layer as Layer.Layer<never, Error, RaftNode.NodeSettings>, RaftNode.layerTest))
+      )
+      assert.include(error.message, "RaftNode.layerSettings")
+    })
+)
+
+describe.each([["services", node, visit], ["a state machine", custom, count]] as const)(
+  "a node with %s",
+  (_, layer, add) => {
+    it.effect("runs in a TestCluster, and survives a partition", () =>
+      TestCluster.scenario(layer as typeof node, (cluster) =>
+        Effect.gen(function*() {
+          for (const id of ["n1", "n2", "n3"]) yield* cluster.node(id).run(add as typeof visit)
+          yield* cluster.leader.isolate
+          assert.strictEqual(yield* cluster.leader.run(add as typeof visit), 4)
+        })))
+  }
+)
+
+it("is a subject of TestCluster.run, and an older release of one", () => {
+  const report = TestCluster.run(
+    {
+      service: Visits,
+      layer: node,
+      releases: [{ layer: RaftNode.serve([Visits.layer]) }],
+      model: { initial: 0, apply: (total: number) => [total + 1, total + 1] },
+      action: Effect.void,
+      perform: (visits) => Effect.provideContext(visit, Context.make(Visits, visits))
+    },
+    { seed: 1, faults: 1, clients: 1 }
+  )
+  assert.strictEqual(report.verdict, "good", report.why)
+})
+
+it.effect("gives each build of a custom state machine its own state", () =>
+  Effect.gen(function*() {
+    const inMemory = Layer.provide(custom, RaftNode.layerTest)
+    const twice = Effect.andThen(count, Effect.andThen(count, Raft.Raft.use((raft) => raft.read("count"))))
+    for (const _ of [1, 2]) assert.strictEqual(yield* Effect.provide(twice, inMemory), 2)
+  }))
+
+describe("a layer that a node ignores causes a warning", () => {
+  const memory = RaftNode.layerMemory([])
+  const simulated = RaftNode.layerSimulated([])({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } })
+
+  it.effect.each<[string, Layer.Layer<never, unknown>, RegExp]>([
+    [
+      "layerMemory, Storage",
+      Layer.provide(memory, MemoryStorage.layer),
+      /ignores the Storage.*loses its data.*RaftNode.serve/
+    ],
+    ["layerMemory, Transport", Layer.provide(memory, transport), /ignores the Transport.*RaftNode.serve/],
+    [
+      "layerTest, Storage",
+      Layer.provide(inTest, MemoryStorage.layer),
+      /ignores the Storage.*before RaftNode.layerTest/
+    ],
+    ["layerMemory, StateMachine", Layer.provide(memory, counter), /ignores the StateMachine.*serveStateMachine/],
+    [
+      "layerSimulated, StateMachine",
+      Layer.provide(simulated, [counter, RaftNode.layerTest]),
+      /ignores the StateMachine/
+    ],
+    ["serve, StateMachine", Layer.provide(inTest, counter), /ignores the StateMachine/]
+  ])("%s", ([, layer, warning]) => Effect.map(warningsOf(layer), (lines) => assert.match(lines, warning)))
+
+  it.effect("but nothing else does", () =>
+    Effect.gen(function*() {
+      for (const layer of [memory, inTest, Layer.provide(custom, RaftNode.layerTest)]) {
+        assert.notInclude(yield* warningsOf<never, unknown>(layer), "ignores")
+      }
+    }))
+})

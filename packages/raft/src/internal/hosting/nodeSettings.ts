@@ -1,0 +1,40 @@
+/** The key of a node's settings. It is in the core, so that a `TestCluster` can provide it. */
+import type * as Config from "effect/Config"
+import * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+import type * as Raft from "../../Raft.ts"
+import * as Attachment from "../primitives/attachment.ts"
+import { reject } from "./envConfig.ts"
+
+/**
+ * A node's identity, members and data directory. `RaftNode.layerSettings` provides them in production, and
+ * `RaftNode.layerTest` or a `TestCluster` in tests.
+ *
+ * @category services
+ * @since 0.11.0
+ */
+export class NodeSettings extends Context.Service<NodeSettings, {
+  /** The data directory. The node of a test has none. */
+  readonly directory: Effect.Effect<string, Config.ConfigError>
+}>()("effect-raft/NodeSettings") {}
+
+const testNode = Attachment.shared<Raft.Options>("TestNode")
+
+const noDirectory = "the node of RaftNode.layerTest or a TestCluster has no directory: provide RaftNode.layerSettings"
+
+/**
+ * The settings of a node in a test, which has no directory and reads no variable.
+ *
+ * @category constructors
+ * @since 0.11.0
+ */
+export const forTest = (options: Raft.Options): NodeSettings["Service"] =>
+  testNode.attach({ directory: reject(noDirectory) }, options)
+
+/**
+ * Returns the options that were passed to `forTest`.
+ *
+ * @category getters
+ * @since 0.11.0
+ */
+export const testOptionsOf = (settings: NodeSettings["Service"]): Raft.Options | undefined => testNode.find(settings)
