@@ -7,14 +7,12 @@ import { Locks, Raft } from "effect-raft"
 
 const foreign = ["", "set a 1", `{"set":"a"}`, `["set"]`, "[1, 2]", "[1", Uint8Array.of(0xff, 0xfe)]
 
-it.effect.each(
-  [
-    ["typed services", []],
-    ["typed services and parts", [Sql.service()]]
-  ] as const
-)(
-  "a node of %s rejects foreign bytes with the remedy, and appends nothing",
-  ([, services]) =>
+it.effect.each([
+  { hosted: "typed services", services: [] },
+  { hosted: "typed services and parts", services: [Sql.service()] }
+])(
+  "a node of $hosted rejects foreign bytes with the remedy, and appends nothing",
+  ({ services }) =>
     Effect.gen(function*() {
       const raft = yield* Raft.Raft
       yield* Locks.withLock(Effect.void, "ready")

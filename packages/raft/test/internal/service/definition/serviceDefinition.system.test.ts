@@ -21,7 +21,7 @@ const table = Table.empty(Table.schema(Schema.Int, Schema.String, {
 }))
 `
 
-const [tuple, hint] = ["[state: number, reply: string]", "not a Layer: pass it to RaftNode.layer"]
+const [tuple, hint] = ["[state: number, reply: string]", "not a Layer: pass it to RaftNode.serve"]
 
 const mistakes = [
   ["Counter.toLayer(0, { Add: (total) => total })", tuple],
