@@ -150,6 +150,12 @@ importers:
 
   examples/audit:
     dependencies:
+      '@effect-raft/node':
+        specifier: workspace:^
+        version: link:../../packages/node
+      '@effect/platform-node':
+        specifier: 4.2.1
+        version: 4.2.1(effect@4.2.1)(redis@6.3.1(@opentelemetry/api@1.10.0))
       effect:
         specifier: 4.2.1
         version: 4.2.1
@@ -160,9 +166,6 @@ importers:
       '@effect-raft/testing':
         specifier: workspace:^
         version: link:../../packages/testing
-      '@effect/platform-node':
-        specifier: 4.2.1
-        version: 4.2.1(effect@4.2.1)(redis@6.3.1(@opentelemetry/api@1.10.0))
 
   examples/counter:
     dependencies:
@@ -184,6 +187,10 @@ importers:
       effect-raft:
         specifier: workspace:^
         version: link:../../packages/raft
+    devDependencies:
+      '@effect-raft/testing':
+        specifier: workspace:^
+        version: link:../../packages/testing
 
   examples/jobs:
     dependencies:

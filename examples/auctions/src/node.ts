@@ -4,15 +4,17 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Layer } from "effect"
 import { Logging, Raft } from "effect-raft"
 import { FetchHttpClient, HttpRouter } from "effect/http"
+import * as AuctionsNode from "./AuctionsNode.ts"
 import * as Routes from "./http/Routes.ts"
 import * as Server from "./http/Server.ts"
-import { Auctions } from "./service/Auctions.ts"
 import * as Webhook from "./Webhook.ts"
 
 Server.signalsStop.pipe(
   Layer.provide(HttpRouter.serve(Routes.layer, { disableLogger: true })),
   Layer.provide([Server.layer, Webhook.layer]),
-  Layer.provide([RaftNode.layer([Auctions.layer], { directory: ".data/node" }), FetchHttpClient.layer]),
+  Layer.provide([AuctionsNode.layer, FetchHttpClient.layer]),
+  Layer.provide([RaftNode.layerFiles, RaftNode.layerTcp()]),
+  Layer.provide(RaftNode.layerSettings({ directory: ".data/node" })),
   Layer.launch,
   Logging.provide(),
   NodeRuntime.runMain({ teardown: Raft.teardown })

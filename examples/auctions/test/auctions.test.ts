@@ -5,6 +5,7 @@ import { ConfigProvider, DateTime, Effect, Fiber, Layer, Schema, Stream } from "
 import { HttpClient, HttpClientResponse, HttpServer, HttpServerRequest } from "effect/http"
 import { HttpApiTest } from "effect/http-api"
 import { TestClock } from "effect/testing"
+import * as AuctionsNode from "../src/AuctionsNode.ts"
 import { Api } from "../src/http/Api.ts"
 import { newKey } from "../src/http/Client.ts"
 import { handlers } from "../src/http/Routes.ts"
@@ -18,7 +19,8 @@ const today = DateTime.makeUnsafe("2027-01-01")
 const nextWeek = DateTime.add(today, { weeks: 1 })
 
 const app = handlers.pipe(
-  Layer.provideMerge([RaftNode.layerMemory([Auctions.layer]), Stopping.layer, HttpServer.layerServices]),
+  Layer.provideMerge([AuctionsNode.layer, Stopping.layer, HttpServer.layerServices]),
+  Layer.provide(RaftNode.layerTest),
   Layer.provide(Layer.effectDiscard(TestClock.setTime(DateTime.toEpochMillis(today))))
 )
 

@@ -5,13 +5,14 @@ import { ConfigProvider, Effect, Layer, ManagedRuntime } from "effect"
 import { HttpRouter } from "effect/http"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { browser, visit } from "../../kv/test/Browser.ts"
+import * as AuctionsNode from "../src/AuctionsNode.ts"
 import * as Routes from "../src/http/Routes.ts"
 import * as Server from "../src/http/Server.ts"
 import { Auctions } from "../src/service/Auctions.ts"
 
 const setUp = Effect.gen(function*() {
   const [port] = yield* freePorts(1)
-  const node = yield* Layer.build(RaftNode.layerMemory([Auctions.layer]))
+  const node = yield* Layer.build(Layer.provide(AuctionsNode.layer, RaftNode.layerTest))
   const server = Server.signalsStop.pipe(
     Layer.provide(HttpRouter.serve(Routes.layer, { disableLogger: true, disableListenLog: true })),
     Layer.provide([Server.layer, Layer.succeedContext(node)]),

@@ -30,7 +30,7 @@ const served: Part.Served = {
   }
 }
 
-/** The member side of the part. Pass it to `RaftNode.layer`. */
+/** The member side of the part. Pass it to `RaftNode.serve`. */
 export const part = (file: string) =>
   Part.make({
     id: AuditLog.key,

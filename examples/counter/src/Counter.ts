@@ -1,7 +1,4 @@
-/**
- * A replicated counter: the schemas of its state, commands and queries, and their handlers. `main.ts` and the test run
- * the same class on different storages and transports.
- */
+/** A replicated counter: the schemas of its state, commands and queries, and their handlers. */
 import { Schema } from "effect"
 import { Replicated } from "effect-raft"
 

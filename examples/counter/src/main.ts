@@ -1,8 +1,8 @@
 /**
  * Runs three counter nodes in one process, on in-memory storage and an in-memory network.
  *
- * Every node accepts commands, and all three converge on the same total. Without the options `storage` and `transport`,
- * a node stores its log in `directory`, and the members' addresses are those of TCP.
+ * Every node accepts commands, and all three converge on the same total. With `RaftNode.layerFiles` and
+ * `RaftNode.layerTcp()` instead, a node stores its log in `directory`, and the members' addresses are those of TCP.
  */
 import { RaftNode } from "@effect-raft/node"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
@@ -12,21 +12,19 @@ import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
 import { Counter } from "./Counter.ts"
+import * as CounterNode from "./CounterNode.ts"
 
 const ids = ["n1", "n2", "n3"]
 const members = ids.map((id) => ({ id, address: id }))
 
 /** Starts a node with its own storage, on the shared network. */
 const node = (id: string) =>
-  Layer.build(
-    RaftNode.layer([Counter.layer], {
-      id,
-      members,
-      directory: `data/counter-${id}`,
-      storage: Layer.fresh(MemoryStorage.layer),
-      transport: MemoryNetwork.layerTransport
-    })
-  ).pipe(Effect.map((services) => Context.get(services, Counter)))
+  CounterNode.layer.pipe(
+    Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]),
+    Layer.provide(RaftNode.layerSettings({ id, members, directory: `data/counter-${id}` })),
+    Layer.build,
+    Effect.map((services) => Context.get(services, Counter))
+  )
 
 const program = Effect.gen(function*() {
   // The nodes start together, because each waits for a quorum.

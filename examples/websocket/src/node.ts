@@ -17,6 +17,8 @@ class Visits extends Replicated.Service<Visits>()("example/Visits", {
   static readonly layer = Visits.toLayer(0, { Add: (total, { amount }) => [total + amount, total + amount] })
 }
 
+const node = RaftNode.serve([Visits.layer])
+
 const routes = HttpRouter.add(
   "POST",
   "/visits",
@@ -50,11 +52,12 @@ const main = Effect.gen(function*() {
   yield* NodeHttpServer.make(() => server, { host, port })
   yield* Effect.addFinalizer(() => Effect.sync(() => server.closeAllConnections()))
 
-  const node = RaftNode.layer([Visits.layer], {
-    directory: `.data/${id}`,
-    transport: WebSocketTransport.layer({ server, secret })
-  })
-  return yield* Layer.launch(Layer.provide(Layer.effectDiscard(serveRoutes(server)), node))
+  return yield* Layer.effectDiscard(serveRoutes(server)).pipe(
+    Layer.provide(node),
+    Layer.provide([RaftNode.layerFiles, WebSocketTransport.layer({ server, secret })]),
+    Layer.provide(RaftNode.layerSettings({ directory: `.data/${id}` })),
+    Layer.launch
+  )
 })
 
 main.pipe(Effect.scoped, Logging.provide(), NodeRuntime.runMain({ teardown: Raft.teardown }))
