@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { parseEnv } from "node:util"
-import * as Settings from "../../packages/node/src/internal/settings.ts"
+import * as Shorthand from "../../packages/node/src/internal/shorthand.ts"
 
 const pathOf = (file: string) => fileURLToPath(new URL(`../../examples/jobs/${file}`, import.meta.url))
 
@@ -37,7 +37,7 @@ describe.runIf(spawnSync("docker-compose", ["--version"]).status === 0)("the Com
       assert.lengthOf(services, 3)
       for (const [name, { environment, volumes: [volume] }] of services) {
         const { autoMembership, node, peers } = yield* Effect.provide(
-          Settings.read({ directory: "data" }),
+          Shorthand.read({ directory: "data" }),
           ConfigProvider.layer(ConfigProvider.fromEnvRecord({ ...image, ...environment }))
         )
         assert.isTrue(autoMembership)

@@ -9,13 +9,16 @@ import { cpSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { temporaryDirectory } from "../../../storage/test/temporaryDirectory.ts"
-import { layoutOf } from "../../src/internal/dataDirectory.ts"
+import { layerFiles, layoutOf } from "../../src/internal/dataDirectory.ts"
 import * as VolumeIdentity from "../../src/internal/volumeIdentity.ts"
 
 type StorageLayer = Layer.Layer<Storage, StorageError>
 
-const inNode = (directory: string, given?: StorageLayer): StorageLayer =>
-  Layer.unwrap(Effect.map(layoutOf(directory, given), ({ storage }) => storage))
+const inNode = (directory: string, given = layerFiles(directory)): StorageLayer =>
+  Layer.provide(
+    Layer.effect(Storage, Storage.use((own) => Effect.map(layoutOf(directory, own), ({ storage }) => storage))),
+    given
+  )
 const sqlite = (...path: ReadonlyArray<string>) => SqliteStorage.layer({ file: join(...path) })
 const custom = () => MemoryStorage.layerDisk(MemoryStorage.makeDisk())
 
@@ -160,10 +163,9 @@ it.live("refuses to hide a log that has its generated ID, but starts beside an a
 it.live("keeps an ID from RAFT_PEERS for as long as the storage keeps its log", () =>
   Effect.gen(function*() {
     const start = Effect.fnUntraced(function*(directory: string, given: StorageLayer) {
-      const { locationsFor, storage } = yield* layoutOf(directory, given)
-      const { log } = yield* Effect.provide(Storage.useSync(locationsFor), storage)
+      const { log } = yield* Effect.provide(Storage.use((own) => layoutOf(directory, own)), given)
       const { id } = yield* VolumeIdentity.of(log, { id: "n1" }, [{ id: "n1", address: "n1" }])
-      return yield* Effect.as(open(storage, 1, id), id)
+      return yield* Effect.as(open(inNode(directory, given), 1, id), id)
     })
     for (const make of [(directory: string) => sqlite(directory, "raft.db"), custom]) {
       const [fresh, used] = [yield* temporaryDirectory, yield* temporaryDirectory]
