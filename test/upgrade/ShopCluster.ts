@@ -55,14 +55,14 @@ const checksums = (directory: string) =>
   readdirSync(directory, { recursive: true, withFileTypes: true }).filter((each) => each.isFile())
     .map(({ name, parentPath }) => `${name} ${hash("sha256", readFileSync(join(parentPath, name)))}`).sort()
 
-type Features = Pick<Settings, "usesPeers" | "hasCron" | "hasOffers">
+type Features = Pick<Settings, "usesPeers" | "usesServe" | "hasCron" | "hasOffers">
 
 interface Programs {
   readonly old: string
   readonly current: string
 }
 
-const imported = ["ShopLoad.ts", "Offers.ts"].map((name) => join(import.meta.dirname, name))
+const imported = ["ShopLoad.ts", "Offers.ts", "raftNode/nodeLayer.ts"].map((name) => join(import.meta.dirname, name))
 
 /** Bundles a program with the packages of a release, and with those of this version. */
 export const programsOf = async (release: Release, name: "shop" | "shopOnRaftNode"): Promise<Programs> => ({

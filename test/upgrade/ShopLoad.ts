@@ -21,6 +21,8 @@ export interface Settings {
   readonly storage: "files" | "sqlite"
   /** Whether `ShopOnRaftNode.ts` uses `RAFT_PEERS` instead of `RAFT_MEMBERS`. */
   readonly usesPeers?: boolean
+  /** Whether `ShopOnRaftNode.ts` uses `RaftNode.serve` instead of `RaftNode.layer`. */
+  readonly usesServe?: boolean
   /** Whether `ShopOnRaftNode.ts` has a cron job. */
   readonly hasCron?: boolean
   /** Whether `ShopOnRaftNode.ts` runs `Offers.ts`. A remote client then opens offers instead of running jobs. */

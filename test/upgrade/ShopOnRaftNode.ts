@@ -1,5 +1,4 @@
 /** Runs `ShopLoad.ts` with jobs on `RaftNode`, or as its remote client. It runs on 0.6.0 and later. */
-import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import { TcpTransport } from "@effect-raft/transport"
@@ -8,9 +7,10 @@ import { RaftConfig, Replicated, ReplicatedCron } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
 import { Offers, openUntilExpired } from "./Offers.ts"
+import { nodeLayer } from "./raftNode/nodeLayer.ts"
 import { address, clientOf, config, Orders, retried, runMain, settings, writeForever } from "./ShopLoad.ts"
 
-const { directory, hasCron, hasOffers, id, members, usesPeers } = settings
+const { directory, hasCron, hasOffers, id, members, usesPeers, usesServe } = settings
 
 /** A job or a cron run is repeated if its process is killed. */
 const insertOnce = (key: string) =>
@@ -49,11 +49,13 @@ const migrate = SqlClient.SqlClient.use((sql) =>
   sql`CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY, key TEXT)`
 )
 
+const constructor = usesServe === true ? "serve" : "layer"
+
 const member = hasCron === true
-  ? Layer.provideMerge(report, RaftNode.layer([...services, ReplicatedCron.layer], { directory, migrate }))
+  ? Layer.provideMerge(report, nodeLayer(constructor, [...services, ReplicatedCron.layer], { directory, migrate }))
   : hasOffers === true
-  ? RaftNode.layer([...services, Offers.layer], { directory, migrate })
-  : RaftNode.layer(services, { directory, migrate })
+  ? nodeLayer(constructor, [...services, Offers.layer], { directory, migrate })
+  : nodeLayer(constructor, services, { directory, migrate })
 
 /** A remote client may not create the queue's table, so it waits until a member has. */
 const awaitTable = retried(Effect.scoped(Layer.build(SqlQueue.layerStore())))

@@ -6,7 +6,7 @@ import { basename, join } from "node:path"
 import { copyPrograms, pack, releases, releasesSince } from "../released/Release.ts"
 
 const inRaftNode = (...names: ReadonlyArray<string>) =>
-  [...names, "pastClock.ts", "printResult.ts", "runWriter.ts"].map((name) => `raftNode/${name}`)
+  [...names, "nodeLayer.ts", "pastClock.ts", "printResult.ts", "runWriter.ts"].map((name) => `raftNode/${name}`)
 
 /** Each writer with the files that it imports or runs, and the first version on which it runs. */
 const writers = [

@@ -3,7 +3,6 @@
  *
  * Its addresses are Unix sockets in the working directory, so the stored members are valid wherever the data is copied.
  */
-import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import * as Stores from "@effect-raft/stores"
@@ -11,6 +10,7 @@ import { ConfigProvider, Context, Cron, DateTime, Effect, Layer, Schedule, Schem
 import { Raft, RaftConfig, Replicated, ReplicatedCron } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
+import { fromArguments, nodeLayer } from "./nodeLayer.ts"
 
 class Billing extends Replicated.Service<Billing>()("app/Billing", {
   state: Schema.Int,
@@ -35,7 +35,12 @@ const migrate = SqlClient.SqlClient.use((sql) =>
 )
 
 export const soleNode = (directory: string, price: number) =>
-  RaftNode.layer([billing(price), Sql.service({ recoveryWindow: century }), ReplicatedCron.layer, ...Stores.services], {
+  nodeLayer(fromArguments, [
+    billing(price),
+    Sql.service({ recoveryWindow: century }),
+    ReplicatedCron.layer,
+    ...Stores.services
+  ], {
     directory,
     listen: "unix:n1.sock",
     migrate
@@ -135,7 +140,7 @@ export const pods = ["pod-0", "pod-1", "pod-2"] as const
 
 const startPod = (name: string) => {
   const env = { RAFT_ID: name, RAFT_PEERS: pods.map((pod) => `${pod}=unix:${pod}.sock`).join() }
-  return RaftNode.layer([billing(100)], { directory: name }).pipe(
+  return nodeLayer(fromArguments, [billing(100)], { directory: name }).pipe(
     Layer.provide([
       ConfigProvider.layer(ConfigProvider.fromEnv({ env })),
       RaftConfig.layer({ requestTimeout: 60_000 })

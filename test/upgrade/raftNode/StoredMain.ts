@@ -1,4 +1,7 @@
-/** Runs one task of `StoredApp.ts` in the working directory, and prints its result: `StoredMain.ts TASK [PRICE]`. */
+/**
+ * Runs one task of `StoredApp.ts` in the working directory, and prints its result:
+ * `StoredMain.ts TASK [PRICE [serve]]`.
+ */
 import { Effect, Logger, type Scope } from "effect"
 import { moveClockToPast } from "./pastClock.ts"
 import * as App from "./StoredApp.ts"

@@ -1,12 +1,11 @@
 /**
  * Three pods with SQL and automatic membership in the working directory:
- * `StoredPods.ts [past] [replace] [killed] [waits]`. Each pod inserts rows, and the program prints what each pod
- * reports. It runs on 0.10.0 and later.
+ * `StoredPods.ts [past] [replace] [killed] [waits] [serve]`. Each pod inserts rows, and the program prints what each
+ * pod reports. It runs on 0.10.0 and later.
  *
  * `pod-1` keeps its log in a `SqliteStorage`. With `replace`, the first two pods write a backup, and `pod-2` then loses
  * its volume, which is kept as `lost`. With `waits`, the pods run until the program's input ends.
  */
-import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import { Backup } from "@effect-raft/storage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
@@ -15,6 +14,7 @@ import { Raft, RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { renameSync } from "node:fs"
 import { text } from "node:stream/consumers"
+import { fromArguments, nodeLayer } from "./nodeLayer.ts"
 import { moveClockToPast } from "./pastClock.ts"
 import { printResult } from "./printResult.ts"
 
@@ -34,7 +34,7 @@ const start = Effect.fnUntraced(function*(name: string) {
     RAFT_AUTO_MEMBERSHIP: "true"
   }
   const scope = yield* Scope.fork(yield* Effect.scope)
-  const services = yield* RaftNode.layer([Sql.service()], {
+  const services = yield* nodeLayer(fromArguments, [Sql.service()], {
     directory: name,
     migrate,
     ...name === "pod-1" && { storage: SqliteStorage.layer({ file: "pod-1/raft.db" }) }

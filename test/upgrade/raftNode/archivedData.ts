@@ -28,7 +28,9 @@ export const outputOf = <A>(cwd: string, ...args: ReadonlyArray<string>) =>
 /** A program of this folder on the packages of a release. Undefined unless this run rolls back to that release. */
 export const rollbackOf = (release: Release, since: string, program: string): string | undefined => {
   if (!partnersSince(since).includes(release)) return undefined
-  const files = [program, "pastClock.ts", "printResult.ts"].map((name) => join(import.meta.dirname, name))
+  const files = [program, "nodeLayer.ts", "pastClock.ts", "printResult.ts"].map((name) =>
+    join(import.meta.dirname, name)
+  )
   return join(copyPrograms(release, files), program)
 }
 

@@ -10,16 +10,18 @@ import { once } from "node:events"
 import { globSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
+import { ifComplete } from "../../fixtures/completeRun.ts"
 import { releasesSince } from "../../released/Release.ts"
 import { assertEqualHashes } from "../storedHashes.ts"
 import { archived, copyOf, printedIn, restore, rollbackOf } from "./archivedData.ts"
+import type { Constructor } from "./nodeLayer.ts"
 import { names, type Printed } from "./StoredPods.ts"
 
 const source = join(import.meta.dirname, "StoredPods.ts")
 
 /** Runs the pods, compares their hashes while they still run, and returns their reports. */
-const resume = Effect.fnUntraced(function*(cwd: string, program: string) {
-  const child = spawn(process.execPath, [program, "waits"], { cwd })
+const resume = Effect.fnUntraced(function*(cwd: string, program: string, constructor: Constructor = "layer") {
+  const child = spawn(process.execPath, [program, "waits", constructor], { cwd })
   const [exited, log] = [once(child, "exit"), text(child.stderr)]
   yield* Effect.addFinalizer(() => Effect.promise(() => (child.kill("SIGKILL"), exited)))
   const output = yield* Effect.promise(() => text(child.stdout))
@@ -67,19 +69,22 @@ it.live("the pods of 0.10.0 have the formats of feature level 4", () =>
 describe.each(releasesSince("0.10.0"))("pods that %s wrote with SQL and a replaced member", (release) => {
   const old = rollbackOf(release, "0.10.0", "StoredPods.ts")
 
-  it.live("keep their members, history and rows after a kill, and a replay gives the release's hashes", () =>
-    Effect.gen(function*() {
-      const cwd = yield* copyOf(release, "healed-killed")
-      const stored = printedIn<Printed>(cwd)
-      assert.match(replacedIn(stored) ?? "", /^pod-2-[0-9a-f]{8}$/)
-      assert.lengthOf(stored[0]!.visits, 7)
-      // This pod must restore its snapshot and replay its log, while the others keep the rows of the release.
-      for (const file of globSync("pod-2/app.db*", { cwd })) rmSync(join(cwd, file))
+  it.live.each(["serve", ...ifComplete("layer")] as const)(
+    "keep their members, history and rows after a kill, and a replay under %s gives the release's hashes",
+    (constructor) =>
+      Effect.gen(function*() {
+        const cwd = yield* copyOf(release, "healed-killed")
+        const stored = printedIn<Printed>(cwd)
+        assert.match(replacedIn(stored) ?? "", /^pod-2-[0-9a-f]{8}$/)
+        assert.lengthOf(stored[0]!.visits, 7)
+        // This pod must restore its snapshot and replay its log, while the others keep the rows of the release.
+        for (const file of globSync("pod-2/app.db*", { cwd })) rmSync(join(cwd, file))
 
-      const found = yield* resume(cwd, source)
-      assertContinues(found, stored)
-      if (old !== undefined) assertContinues(yield* resume(cwd, old), found)
-    }).pipe(Effect.scoped))
+        const found = yield* resume(cwd, source, constructor)
+        assertContinues(found, stored)
+        if (old !== undefined) assertContinues(yield* resume(cwd, old), found)
+      }).pipe(Effect.scoped)
+  )
 
   it.live("let the replaced volume return", () =>
     Effect.gen(function*() {

@@ -8,20 +8,27 @@ import { globSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { temporaryDirectory } from "../../../packages/sql/test/temporaryDirectory.ts"
+import { ifComplete } from "../../fixtures/completeRun.ts"
 import { programOf, sources } from "../../fixtures/programs.ts"
 import { bundleProgram } from "../../released/bundleProgram.ts"
 import { partnersSince, type Release, releasesSince } from "../../released/Release.ts"
 import { copyOf, outputOf, printedIn, rollbackOf } from "./archivedData.ts"
+import type { Constructor } from "./nodeLayer.ts"
 import { pods, type Resumed, type Visited } from "./StoredApp.ts"
 import type { Printed } from "./StoredDates.ts"
 import type { Task } from "./StoredMain.ts"
 
 const current = programOf("stored")
 
-const imported = ["StoredApp.ts", "pastClock.ts"].map((name) => join(import.meta.dirname, name))
+const imported = ["StoredApp.ts", "nodeLayer.ts", "pastClock.ts"].map((name) => join(import.meta.dirname, name))
 
-const run = <A>(program: string, cwd: string, task: Task | "resume-custom", price = 100) =>
-  outputOf<A>(cwd, program, task, String(price))
+const run = <A>(
+  program: string,
+  cwd: string,
+  task: Task | "resume-custom",
+  price = 100,
+  constructor: Constructor = "layer"
+) => outputOf<A>(cwd, program, task, String(price), constructor)
 
 /** Recovers the database as it was before the archived `DELETE`, and returns its users. */
 const usersBeforeMistake = Effect.fnUntraced(function*(folder: string) {
@@ -52,14 +59,20 @@ describe.each(releasesSince("0.6.0"))("data that %s wrote through RaftNode", asy
   const old = rollsBack ? await bundleProgram(release, sources.stored, ...imported) : undefined
   const andBack = rollsBack ? ", and can roll back" : ""
 
-  it.live.each(["stopped", "killed"] as const)(
-    `a node that was %s keeps its state, jobs, cron job and archive${andBack}`,
-    (name) =>
+  it.live.each(
+    [
+      { name: "stopped", on: "serve" },
+      { name: "killed", on: "layer" },
+      ...ifComplete({ name: "stopped", on: "layer" }, { name: "killed", on: "serve" })
+    ] as const
+  )(
+    `a node that was $name keeps its state, jobs, cron job and archive under $on${andBack}`,
+    ({ name, on }) =>
       Effect.gen(function*() {
         const folder = yield* copyOf(release, name)
         assert.deepStrictEqual(yield* usersBeforeMistake(folder), ["Ada", "Grace"])
 
-        const { cron, ...found } = yield* run<Resumed>(current, folder, "resume")
+        const { cron, ...found } = yield* run<Resumed>(current, folder, "resume", 100, on)
         assert.deepStrictEqual(found, {
           total: 400,
           users: ["Edsger", "Barbara"],
@@ -96,15 +109,18 @@ describe.each(releasesSince("0.6.0"))("data that %s wrote through RaftNode", asy
       assert.strictEqual(yield* run(current, folder, "charge", 1), 426)
     }).pipe(Effect.scoped))
 
-  it.live(`volumes that were created with RAFT_PEERS keep their IDs and their cluster${andBack}`, () =>
-    Effect.gen(function*() {
-      const folder = yield* copyOf(release, "pods")
-      const created: Visited = JSON.parse(readFileSync(join(folder, "visited.json"), "utf8"))
-      assert.deepStrictEqual(created.map(({ id }) => id.replace(/-[0-9a-f]{8}$/, "")), [...pods])
-      const after = (more: number) => created.map((node) => ({ ...node, total: node.total + more }))
-      assert.deepStrictEqual(yield* run(current, folder, "visitPods"), after(300))
-      if (old !== undefined) assert.deepStrictEqual(yield* run(old, folder, "visitPods"), after(600))
-    }).pipe(Effect.scoped))
+  it.live.each(["layer", ...ifComplete("serve")] as const)(
+    `volumes that were created with RAFT_PEERS keep their IDs and their cluster under %s${andBack}`,
+    (on) =>
+      Effect.gen(function*() {
+        const folder = yield* copyOf(release, "pods")
+        const created: Visited = JSON.parse(readFileSync(join(folder, "visited.json"), "utf8"))
+        assert.deepStrictEqual(created.map(({ id }) => id.replace(/-[0-9a-f]{8}$/, "")), [...pods])
+        const after = (more: number) => created.map((node) => ({ ...node, total: node.total + more }))
+        assert.deepStrictEqual(yield* run(current, folder, "visitPods", 100, on), after(300))
+        if (old !== undefined) assert.deepStrictEqual(yield* run(old, folder, "visitPods"), after(600))
+      }).pipe(Effect.scoped)
+  )
 })
 
 interface Tables {
