@@ -2,8 +2,8 @@
 import { RaftNode } from "@effect-raft/node"
 import { FileStorage } from "@effect-raft/storage"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
-import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
+import { Config, Context, Effect, Layer } from "effect"
+import { MemoryNetwork, MemoryStorage, Raft, RaftConfig } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import { readdirSync } from "node:fs"
@@ -122,6 +122,52 @@ it.live("reads the tuning variables with the ConfigProvider of its settings", ()
     const own = Layer.provide(settings(yield* temporaryDirectory), environment({ RAFT_HEARTBEAT_INTERVAL: "soon" }))
     const error = yield* Effect.flip(Layer.build(Layer.provide(node, [MemoryStorage.layer, transport, own])))
     assert.include(error.message, "RAFT_HEARTBEAT_INTERVAL")
+  }))
+
+it.live("gives layerTcp the ConfigProvider of its settings, and the node their RaftConfig", () =>
+  Effect.gen(function*() {
+    const own = Layer.provide(settings(yield* temporaryDirectory), [
+      environment({ RAFT_TCP_LISTEN: listen }),
+      RaftConfig.layer({ maxCommandBytes: 1024 })
+    ])
+    const layer = custom.pipe(Layer.provide([MemoryStorage.layer, RaftNode.layerTcp()]), Layer.provide(own))
+    const { propose, status } = Context.get(yield* Layer.build(layer), Raft.Raft)
+    assert.strictEqual((yield* status).members[0]?.address, listen)
+    assert.include(String(yield* Effect.exit(propose("x".repeat(2000)))), "1024")
+  }))
+
+it.live("rejects a fixed storage if the directory option reads RAFT_DIRECTORY itself", () =>
+  Effect.gen(function*() {
+    const [directory, storage] = [
+      Config.String("RAFT_DIRECTORY"),
+      FileStorage.layer({ directory: yield* temporaryDirectory })
+    ]
+    const env = environment({ RAFT_DIRECTORY: yield* temporaryDirectory })
+    const served = Layer.provide(node, [storage, transport, RaftNode.layerSettings({ directory })])
+    for (const layer of [served, RaftNode.layer([Visits.layer], { directory, storage, transport })]) {
+      const exit = yield* Effect.exit(Layer.build(Layer.provide(layer as typeof served, env)))
+      assert.include(String(exit), "remove the variable")
+    }
+  }))
+
+it.live("restarts with RAFT_PEERS on files directly in its directory", () =>
+  Effect.gen(function*() {
+    const layer = node.pipe(
+      Layer.provide([
+        Layer.unwrap(Effect.map(RaftNode.directory, (directory) => FileStorage.layer({ directory }))),
+        transport
+      ]),
+      Layer.provide(settings(yield* temporaryDirectory)),
+      Layer.provide(environment({ RAFT_ID: "a", RAFT_PEERS: "a=a:1" }))
+    )
+    for (const total of [1, 2]) assert.strictEqual(yield* Effect.provide(visit, layer), total)
+  }))
+
+it.live("does not warn about a ConfigProvider of the node that has only other variables", () =>
+  Effect.gen(function*() {
+    const base = [MemoryStorage.layer, transport, settings(yield* temporaryDirectory)] as const
+    const layer = Layer.provide(node, [...base, environment({ APP_NAME: "shop", RAFT_TCP_SECRET: "unused" })])
+    assert.notInclude(yield* warningsOf(layer), "ConfigProvider")
   }))
 
 it.live("warns about variables that reach the node, but not its settings", () =>

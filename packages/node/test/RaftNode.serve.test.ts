@@ -37,9 +37,33 @@ it.effect("uses a storage that is provided before layerTest", () =>
 
 it.effect("is one node for all layers that depend on it", () =>
   Effect.gen(function*() {
-    const user = () => Layer.provide(Layer.effectDiscard(visit), Layer.provide(node, RaftNode.layerTest))
-    assert.strictEqual(yield* Effect.provide(visit, Layer.mergeAll(user(), user(), inTest)), 3)
+    const user = () => Layer.provide(Layer.effectDiscard(visit), node)
+    const all = Layer.provide(Layer.mergeAll(user(), user(), node), RaftNode.layerTest)
+    assert.strictEqual(yield* Effect.provide(visit, all), 3)
   }))
+
+it.effect("is another node on another layerTest or storage, even while the first one runs", () =>
+  Effect.gen(function*() {
+    yield* visit
+    assert.strictEqual(yield* Effect.provide(count, Layer.provide(custom, RaftNode.layerTest)), 1)
+    assert.strictEqual(yield* Effect.provide(visit, Layer.provide(node, RaftNode.layerTest)), 1)
+    const swapped = Layer.provide(node, [MemoryStorage.layer, Layer.fresh(transport)])
+    assert.strictEqual(yield* Effect.provide(visit, swapped), 1)
+    assert.strictEqual(yield* visit, 2)
+  }).pipe(Effect.provide(Layer.provideMerge(node, RaftNode.layerTest))))
+
+it.effect("refuses a state machine that another node runs", () =>
+  Effect.gen(function*() {
+    const member = () => Layer.provide(Layer.provide(RaftNode.serveStateMachine, counter), RaftNode.layerTest)
+    const exit = yield* Effect.exit(Layer.build(Layer.merge(member(), member())))
+    assert.include(String(exit), "already runs this StateMachine")
+  }))
+
+it.effect("a TestCluster refuses a node that has its own layers", () =>
+  Effect.map(
+    Effect.exit(TestCluster.scenario(inTest, () => Effect.void)),
+    (exit) => assert.include(String(exit), "the node has its own settings")
+  ))
 
 it.effect.each([["RaftNode.layerFiles", RaftNode.layerFiles], ["RaftNode.layerTcp", RaftNode.layerTcp()]] as const)(
   "%s asks for production settings in a test",
@@ -109,6 +133,7 @@ describe("a layer that a node ignores causes a warning", () => {
       Layer.provide(simulated, [counter, RaftNode.layerTest]),
       /ignores the StateMachine/
     ],
+    ["layerMemory, NodeSettings", Layer.provide(memory, RaftNode.layerTest), /ignores the NodeSettings/],
     ["serve, StateMachine", Layer.provide(inTest, counter), /ignores the StateMachine/]
   ])("%s", ([, layer, warning]) => Effect.map(warningsOf(layer), (lines) => assert.match(lines, warning)))
 

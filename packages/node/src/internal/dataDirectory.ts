@@ -41,7 +41,9 @@ interface Layout {
 
 /** Places a node's files, and makes its storage refuse to hide another log. */
 export const layoutOf = (directory: string, given: Storage["Service"]): Effect.Effect<Layout, StorageError> =>
-  Effect.map(logPathIn(directory), (path) => {
+  Effect.map(logPathIn(directory), (found) => {
+    // The next start will find this log, and look for the node's identity beside it.
+    const path = OtherLogs.isFlatIn(given, directory) ? directory : found
     const [absolute, isVolatile] = [resolve(directory), Volatility.isVolatile(given)]
     return {
       storage: { ...OtherLogs.guardNode(given, absolute, isVolatile), isVolatile },

@@ -4,6 +4,7 @@ import * as Raft from "effect-raft/Raft"
 import type { Fatal, MembershipError } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import type { ReplicatedCron } from "effect-raft/ReplicatedCron"
+import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import { StateMachine } from "effect-raft/StateMachine"
 import type { Storage, StorageError } from "effect-raft/Storage"
 import type { Transport, TransportError } from "effect-raft/Transport"
@@ -41,7 +42,24 @@ export const ofServices = <Self, E = never, R = never>(
       : Migration.run(services, Effect.provideContext(Effect.scoped(migrate), services), stopNode)
 })
 
-export const ofStateMachine = (machine: StateMachine["Service"]): Host<never, never, never> => ({
-  node: (options) => Layer.provide(Raft.layer({ forwards: true, ...options }), Layer.succeed(StateMachine, machine)),
-  prepare: () => Effect.void
-})
+const sharedMachine =
+  "another node of this process already runs this StateMachine, so each would apply its commands to " +
+  "the other's state. Create the machine in Layer.sync, and wrap each node's layer in Layer.fresh"
+
+/** Reserves the provided state machine for one node, until the scope closes. */
+export const ofStateMachine: Effect.Effect<Host<never, never, never>, never, StateMachine | Scope> = Effect.gen(
+  function*() {
+    const machine = yield* StateMachine
+    const running = PackageCopies.stateOf(globalThis, "node/runningMachines", () => new WeakSet<object>())
+    if (running.has(machine)) return yield* Effect.die(new Error(sharedMachine))
+    yield* Effect.acquireRelease(
+      Effect.sync(() => running.add(machine)),
+      () => Effect.sync(() => running.delete(machine))
+    )
+    return {
+      node: (options) =>
+        Layer.provide(Raft.layer({ forwards: true, ...options }), Layer.succeed(StateMachine, machine)),
+      prepare: () => Effect.void
+    }
+  }
+)

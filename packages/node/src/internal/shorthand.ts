@@ -16,7 +16,7 @@ import * as Settings from "./settings.ts"
 export const read = Effect.fnUntraced(
   function*<E = never, R = never>(options: Settings.Options & Settings.Layers<E, R, unknown, unknown>) {
     const given = yield* Settings.read(options)
-    if (given.isMoved && Layer.isLayer(options.storage)) {
+    if (given.isDirectoryVariable && given.directory !== options.directory && Layer.isLayer(options.storage)) {
       return yield* reject(
         "RAFT_DIRECTORY cannot move the layer in the `storage` option: remove the variable, or pass a function, " +
           "as in `storage: (directory) => …`"
@@ -42,7 +42,8 @@ export const layer = <A, E, R, TransportE, TransportR, StorageE, StorageR>(
     const { directory } = settings
     yield* IgnoredLayers.warn("RaftNode.layer", {
       Storage: options.storage === undefined ? `writes to ${directory}` : undefined,
-      Transport: options.transport === undefined ? "uses TCP with the RAFT_TCP_* variables" : undefined
+      Transport: options.transport === undefined ? "uses TCP with the RAFT_TCP_* variables" : undefined,
+      NodeSettings: "takes its settings from its options"
     }, IgnoredLayers.useServe)
     const storage: Layer.Layer<Storage, StorageE | StorageError, StorageR> = typeof options.storage === "function"
       ? options.storage(directory)

@@ -1,5 +1,6 @@
 /** `RaftNode.serve`, and the layers that share its `NodeSettings`. */
 import * as OtherLogs from "@effect-raft/storage/shared/OtherLogs"
+import * as RaftConfig from "effect-raft/RaftConfig"
 import { logInvalid, NodeSettings, reject, testOptionsOf } from "effect-raft/shared/NodeSettings"
 import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import * as Volatility from "effect-raft/shared/Volatility"
@@ -11,6 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Host } from "./hosts.ts"
 import * as Network from "./network.ts"
+import * as PerNode from "./perNode.ts"
 import * as ProductionNode from "./productionNode.ts"
 import * as Settings from "./settings.ts"
 import * as Startup from "./startup.ts"
@@ -22,6 +24,7 @@ import * as Startup from "./startup.ts"
 interface Production {
   readonly settings: Settings.Given
   readonly provider: ConfigProvider.ConfigProvider
+  readonly config: RaftConfig.Options
   hasReadDirectory: boolean
   /** Where other nodes reach the transport of `layerTcp`. */
   tcpAddress: string | undefined
@@ -31,7 +34,13 @@ const production = PackageCopies.attachment<Production>("ProductionSettings")
 
 export const readSettings = Effect.fnUntraced(function*(options: Settings.Options) {
   const [settings, provider] = [yield* Settings.read(options), yield* ConfigProvider.ConfigProvider]
-  const own: Production = { settings, provider, hasReadDirectory: false, tcpAddress: undefined }
+  const own: Production = {
+    settings,
+    provider,
+    config: yield* RaftConfig.RaftConfig,
+    hasReadDirectory: false,
+    tcpAddress: undefined
+  }
   const directory = Effect.sync(() => {
     own.hasReadDirectory = true
     return settings.directory
@@ -47,21 +56,16 @@ const productionOf = (settings: NodeSettings["Service"], user: string) => {
 }
 
 /**
- * Memoizes a layer for each `NodeSettings`. Effect would build it once, so a test that provides one layer with the
- * settings of three nodes would get the first node three times.
+ * Runs an effect with the references that `layerSettings` was given, unless the current layer was given its own. A
+ * `ConfigProvider` or a `RaftConfig` then has its effect on either side of the settings.
  */
-export const perNode = <A, E, R>(
-  make: (settings: NodeSettings["Service"]) => Layer.Layer<A, E, R>
-): Layer.Layer<A, E, R | NodeSettings> => {
-  const layers = new WeakMap<NodeSettings["Service"], Layer.Layer<A, E, R>>()
-  return Layer.fromBuild((memoMap, scope) =>
-    NodeSettings.use((settings) => {
-      const layer = layers.get(settings) ?? make(settings)
-      layers.set(settings, layer)
-      return Layer.buildWithMemoMap(layer, memoMap, scope)
-    })
+const inheriting = <S>(reference: Context.Reference<S>, ofSettings: S) => <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+  Effect.flatMap(
+    reference,
+    (current) => Effect.provideService(effect, reference, current === defaultOf(reference) ? ofSettings : current)
   )
-}
+
+const defaultOf = <S>(reference: Context.Reference<S>): S => Context.get(Context.empty(), reference)
 
 export const makeTcp = Effect.fnUntraced(function*(settings: NodeSettings["Service"], options: Network.Listening) {
   const own = yield* productionOf(settings, "RaftNode.layerTcp")
@@ -70,7 +74,7 @@ export const makeTcp = Effect.fnUntraced(function*(settings: NodeSettings["Servi
     ...network,
     listen: options.listen ?? network.listen,
     allowsInsecure: network.allowsInsecure ?? options.allowsInsecure
-  })
+  }).pipe(inheriting(ConfigProvider.ConfigProvider, own.provider))
   own.tcpAddress = address
   return transport
 }, Effect.tapError(logInvalid))
@@ -80,22 +84,29 @@ export const makeTcp = Effect.fnUntraced(function*(settings: NodeSettings["Servi
  * node would run, and lose its log with the container.
  */
 const rejectUnmovedLog = ({ hasReadDirectory, settings }: Production, storage: Storage["Service"]) => {
-  if (!settings.isMoved || Volatility.isVolatile(storage)) return Effect.void
+  if (!settings.isDirectoryVariable || Volatility.isVolatile(storage)) return Effect.void
   return (OtherLogs.isInside(storage, settings.directory) ?? hasReadDirectory) ? Effect.void : reject(
     `RAFT_DIRECTORY is ${settings.directory}, but the provided Storage keeps its log elsewhere: remove the variable, ` +
-      "or build the storage's path from RaftNode.directory"
+      "or give the storage a path inside RaftNode.directory"
   )
 }
 
 /** A provider beside `layerSettings` in one `Layer.provide([...])` reaches only the node. */
 const warnAboutProvider = Effect.fnUntraced(function*(own: Production) {
   const provider = yield* ConfigProvider.ConfigProvider
-  if (provider === own.provider || provider === ConfigProvider.ConfigProvider.defaultValue()) return
-  if ((yield* Effect.orElseSucceed(provider.load(["RAFT"]), () => undefined)) === undefined) return
-  yield* Effect.logWarning(
-    "RaftNode.layerSettings was built with another ConfigProvider than the node, whose RAFT_* variables it has " +
-      "therefore not read. Provide the ConfigProvider after RaftNode.layerSettings"
-  )
+  if (provider === own.provider || provider === defaultOf(ConfigProvider.ConfigProvider)) return
+  const load = (from: ConfigProvider.ConfigProvider, ...path: ReadonlyArray<string>) =>
+    Effect.orElseSucceed(from.load(["RAFT", ...path]), () => undefined)
+  const all = yield* load(provider)
+  for (const name of all?._tag === "Record" ? all.keys : []) {
+    const [given, read] = [yield* load(provider, name), yield* load(own.provider, name)]
+    // `layerTcp` reads its variables itself.
+    if (name === "TCP" || (read !== undefined && read.value === given?.value)) continue
+    return yield* Effect.logWarning(
+      `the node's ConfigProvider has a variable that starts with RAFT_${name}, but RaftNode.layerSettings has read ` +
+        "another provider. Provide the ConfigProvider after RaftNode.layerSettings"
+    )
+  }
 })
 
 const complete = Effect.fnUntraced(function*(settings: NodeSettings["Service"], storage: Storage["Service"]) {
@@ -105,16 +116,29 @@ const complete = Effect.fnUntraced(function*(settings: NodeSettings["Service"], 
   return yield* Effect.gen(function*() {
     const address = own.tcpAddress ?? (yield* Network.withoutTcp(own.settings.network))
     return yield* Settings.complete(own.settings, address)
-  }).pipe(Effect.provideService(ConfigProvider.ConfigProvider, own.provider))
+  }).pipe(
+    Effect.provideService(ConfigProvider.ConfigProvider, own.provider),
+    inheriting(RaftConfig.RaftConfig, own.config)
+  )
 }, Effect.tapError(logInvalid))
 
+const nodeOf = Effect.fnUntraced(function*<A, E, R>(
+  host: Host<A, E, R>,
+  settings: NodeSettings["Service"],
+  storage: Storage["Service"]
+) {
+  const [transport, inTest] = [Context.make(Transport, yield* Transport), testOptionsOf(settings)]
+  return inTest === undefined
+    ? ProductionNode.layer(host, yield* complete(settings, storage), storage, transport)
+    : Startup.layer(host, { node: inTest, layers: Layer.succeedContext(Context.add(transport, Storage, storage)) })
+})
+
 export const serve = <A, E, R, HostR>(makeHost: Effect.Effect<Host<A, E, R>, never, HostR>) =>
-  perNode((settings) =>
-    Layer.unwrap(Effect.gen(function*() {
-      const [host, storage, transport] = [yield* makeHost, yield* Storage, Context.make(Transport, yield* Transport)]
-      const inTest = testOptionsOf(settings)
-      return inTest === undefined
-        ? ProductionNode.layer(host, yield* complete(settings, storage), storage, transport)
-        : Startup.layer(host, { node: inTest, layers: Layer.succeedContext(Context.add(transport, Storage, storage)) })
-    }))
+  PerNode.by(
+    NodeSettings,
+    (settings) =>
+      PerNode.by(
+        Storage,
+        (storage) => Layer.unwrap(Effect.flatMap(makeHost, (host) => nodeOf(host, settings, storage)))
+      )
   )

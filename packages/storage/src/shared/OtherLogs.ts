@@ -113,6 +113,16 @@ export const isInside = (storage: Storage["Service"], directory: string): boolea
   return isAtOrBelow(resolve(placeOf(own)))
 }
 
+/**
+ * Whether a storage is a `FileStorage` directly in the directory, even if it has no log yet.
+ *
+ * @since 0.11.0
+ */
+export const isFlatIn = (storage: Storage["Service"], directory: string): boolean => {
+  const own = ownLog.find(storage.open)
+  return own?.storage === "FileStorage" && isSame(resolve(own.path), resolve(directory))
+}
+
 /** Applies the rule to the backend that stores `own`. */
 export const guardBackend = (storage: Storage["Service"], own: Log): Storage["Service"] => {
   const open = Effect.fnUntraced(function*(identity: Identity) {

@@ -1,9 +1,10 @@
 /** Tracks the application version that each node runs. */
-import type * as Raft from "effect-raft/Raft"
+import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { forTest, NodeSettings } from "effect-raft/shared/NodeSettings"
 import type { Storage } from "effect-raft/Storage"
 import type { Transport, TransportError } from "effect-raft/Transport"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
@@ -31,6 +32,20 @@ export interface Release<
   readonly clientHttp?: (options: Replicated.HttpClientOptions) => Layer.Layer<Self>
 }
 
+/** A node that has brought its own settings would run beside the cluster, and pass every test alone. */
+const asMember = <Self>(node: Requiring<Self, unknown>, id: string): Requiring<Self, unknown> =>
+  Layer.tap(
+    node,
+    (services) =>
+      Effect.flatMap(Context.get(services, Raft.Raft).status, (status) =>
+        status.id === id ? Effect.void : Effect.die(
+          new Error(
+            `the node has its own settings, and runs as ${status.id}. Pass the layer of RaftNode.serve without layerTest, ` +
+              "a storage, a transport or settings, because the cluster provides them"
+          )
+        ))
+  )
+
 export class NodeVersions<Self> {
   /** Oldest first. */
   private readonly all: ReadonlyArray<AnyRelease<Self>>
@@ -44,7 +59,7 @@ export class NodeVersions<Self> {
   layerOf(id: string, options: Raft.Options) {
     const version = this.all[this.indexes.get(id) ?? 0]
     if (version === undefined) throw new Error("no version is configured")
-    const node = typeof version.layer === "function" ? version.layer(options) : version.layer
+    const node = typeof version.layer === "function" ? version.layer(options) : asMember(version.layer, options.id)
     return Layer.provide(node, Layer.succeed(NodeSettings, forTest(options)))
   }
 
