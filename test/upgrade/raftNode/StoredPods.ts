@@ -64,7 +64,7 @@ const visit = ({ name, run }: Pod) =>
 /** Visits each pod, and waits for the later entry that takes the sample of the divergence check. */
 const visitAll = Effect.fnUntraced(function*(pods: readonly [Pod, Pod, Pod]) {
   yield* Effect.forEach(pods.slice(0, -1), visit)
-  // The sample can follow the last write at once, so this index must be read before that write.
+  // The sample can follow the last write immediately, so this index must be read before that write.
   const { commit } = yield* pods[1].run(status)
   yield* visit(pods[2])
   for (const { run } of pods) {
