@@ -19,7 +19,7 @@ import * as RehearsalHistory from "./internal/rehearsalHistory.ts"
 export { type Problem, type Progress, RehearsalError, type Report } from "effect-raft/shared/Rehearse"
 
 /**
- * The layer of one service, or the list that you pass to `RaftNode.layer`. SQL and the stores may be left out.
+ * The layer of one service, or the list that you pass to `RaftNode.serve`. SQL and the stores may be left out.
  *
  * @category models
  * @since 0.10.0

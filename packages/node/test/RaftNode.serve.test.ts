@@ -1,11 +1,13 @@
 /** `serve` on layers in memory. */
 import { RaftNode } from "@effect-raft/node"
+import * as Sql from "@effect-raft/sql"
 import { TestCluster } from "@effect-raft/testing"
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Layer, Logger } from "effect"
 import { MemoryStorage, Raft } from "effect-raft"
 import type { Storage } from "effect-raft/Storage"
 import type { Transport } from "effect-raft/Transport"
+import { TestClock } from "effect/testing"
 import { count, counter, custom, environment, node, transport, visit, Visits, warningsOf } from "./fixtures/Served.ts"
 
 const inTest = Layer.provide(node, RaftNode.layerTest)
@@ -57,6 +59,50 @@ it.effect("refuses a state machine that another node runs", () =>
     const member = () => Layer.provide(Layer.provide(RaftNode.serveStateMachine, counter), RaftNode.layerTest)
     const exit = yield* Effect.exit(Layer.build(Layer.merge(member(), member())))
     assert.include(String(exit), "already runs this StateMachine")
+  }))
+
+it.effect("warns about a state machine that an earlier node has run", () =>
+  Effect.gen(function*() {
+    const machine = Layer.succeedContext(yield* Layer.build(counter))
+    const layer = Layer.provide(RaftNode.serveStateMachine, [machine, RaftNode.layerTest])
+    assert.notInclude(yield* warningsOf(layer), "an earlier node")
+    assert.include(yield* warningsOf(layer), "an earlier node")
+  }))
+
+const onDisk = <A, E>(layer: Layer.Layer<A, E, Layer.Services<typeof node>>, disk: MemoryStorage.MemoryDisk) =>
+  Layer.provide(layer, [RaftNode.layerTest, MemoryStorage.layerDisk(disk)])
+
+it.effect("a node with SQL refuses the log of a custom state machine, and leaves it usable", () =>
+  Effect.gen(function*() {
+    const disk = MemoryStorage.makeDisk()
+    yield* Effect.provide(count, onDisk(custom, disk))
+    const exit = yield* Effect.exit(Effect.scoped(Layer.build(onDisk(RaftNode.serve([Sql.service()]), disk))))
+    assert.include(String(exit), "another kind of service")
+    assert.strictEqual(yield* Effect.provide(count, onDisk(custom, disk)), 2)
+  }))
+
+it.effect("a custom state machine says that its log belongs to a node of services", () =>
+  Effect.gen(function*() {
+    const [disk, lines] = [MemoryStorage.makeDisk(), [] as Array<string>]
+    yield* Effect.provide(visit, onDisk(node, disk))
+    const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+    yield* Effect.forkScoped(Layer.build(Layer.provide(onDisk(custom, disk), logger)))
+    yield* TestClock.adjust("10 seconds")
+    assert.include(lines.join("\n"), "start it with RaftNode.serve")
+  }))
+
+it.effect("a test refuses a node that has its production settings", () =>
+  Effect.gen(function*() {
+    const production = Layer.provide(node, [
+      MemoryStorage.layer,
+      transport,
+      RaftNode.layerSettings({ directory: "data" })
+    ])
+    const exits = [
+      yield* Effect.exit(Layer.build(Layer.provide(production, RaftNode.layerTest))),
+      yield* Effect.exit(TestCluster.scenario(production, () => Effect.void))
+    ]
+    for (const exit of exits) assert.include(String(exit), "already has its production layers")
   }))
 
 it.effect("a TestCluster refuses a node that has its own layers", () =>

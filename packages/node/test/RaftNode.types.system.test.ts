@@ -85,6 +85,8 @@ const mistakes = [
   ["RaftNode.layerSimulated([Layer.empty])", listIt],
   [`Replicated.node([Users], { id: "n1" })`, listIt],
   ["{ const list = [...Stores.services, ...sql, Users]; RaftNode.serve(list) }", listIt],
+  [`RaftNode.serve(both, { directory: "data" })`, "pass directory to RaftNode.layerSettings"],
+  [`RaftNode.layerSettings({ directory: "data", migrate: Effect.void })`, "pass migrate to RaftNode.serve"],
   ["RaftNode.serve(Users.layer)", serveIt],
   ["RaftNode.layerMemory<[Users]>([Orders.layer])", "NodeLayer<Orders"],
   ["it.layer(Users.layer)", serveIt],

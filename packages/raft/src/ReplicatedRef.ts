@@ -41,7 +41,7 @@ export type RefClass<Self, Id extends string, A> = RefService.RefClass<Self, Id,
 /**
  * Declares a replicated ref from the schema of its value and an initial value.
  *
- * The class's `layer` hosts the ref on a node, alone or alongside other services with `RaftNode.layer`. Remote clients
+ * The class's `layer` hosts the ref on a node, alone or alongside other services with `RaftNode.serve`. Remote clients
  * use `Replicated.client([Settings], …)`.
  *
  * **Example** (Cluster-wide settings)

@@ -42,24 +42,29 @@ export const ofServices = <Self, E = never, R = never>(
       : Migration.run(services, Effect.provideContext(Effect.scoped(migrate), services), stopNode)
 })
 
-const sharedMachine =
-  "another node of this process already runs this StateMachine, so each would apply its commands to " +
-  "the other's state. Create the machine in Layer.sync, and wrap each node's layer in Layer.fresh"
+const sharedMachine = "another node of this process already runs this StateMachine, so each would apply its commands " +
+  "to the other's state. Create the machine in Layer.sync, and wrap each node's layer in Layer.fresh"
 
-/** Reserves the provided state machine for one node, until the scope closes. */
-export const ofStateMachine: Effect.Effect<Host<never, never, never>, never, StateMachine | Scope> = Effect.gen(
-  function*() {
-    const machine = yield* StateMachine
-    const running = PackageCopies.stateOf(globalThis, "node/runningMachines", () => new WeakSet<object>())
-    if (running.has(machine)) return yield* Effect.die(new Error(sharedMachine))
-    yield* Effect.acquireRelease(
-      Effect.sync(() => running.add(machine)),
-      () => Effect.sync(() => running.delete(machine))
-    )
-    return {
+const reusedMachine = "an earlier node has run this StateMachine, and this node replays its log onto that state. " +
+  "Create the machine in Layer.sync, unless it skips the commands that it has applied"
+
+/** Reserves a state machine for one node, until the scope closes. */
+const reserve = Effect.fnUntraced(function*(machine: StateMachine["Service"]) {
+  const stages = PackageCopies.stateOf(globalThis, "node/machines", () => new WeakMap<object, "Running" | "Stopped">())
+  if (stages.get(machine) === "Running") return yield* Effect.die(new Error(sharedMachine))
+  const hasRun = stages.has(machine)
+  yield* Effect.acquireRelease(
+    Effect.sync(() => stages.set(machine, "Running")),
+    () => Effect.sync(() => stages.set(machine, "Stopped"))
+  )
+  if (hasRun) yield* Effect.logWarning(reusedMachine)
+})
+
+export const ofStateMachine: Effect.Effect<Host<never, never, never>, never, StateMachine | Scope> = StateMachine.use(
+  (machine) =>
+    Effect.as(reserve(machine), {
       node: (options) =>
         Layer.provide(Raft.layer({ forwards: true, ...options }), Layer.succeed(StateMachine, machine)),
       prepare: () => Effect.void
-    }
-  }
+    })
 )

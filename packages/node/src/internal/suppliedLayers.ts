@@ -33,6 +33,13 @@ interface Production {
 const production = PackageCopies.attachment<Production>("ProductionSettings")
 
 export const readSettings = Effect.fnUntraced(function*(options: Settings.Options) {
+  const outer = yield* Effect.serviceOption(NodeSettings)
+  if (outer._tag === "Some" && testOptionsOf(outer.value) !== undefined) {
+    return yield* reject(
+      "this node already has its production layers, so it would use the real directory in a test. Give " +
+        "RaftNode.layerTest or the TestCluster the layer of RaftNode.serve, without RaftNode.layerSettings"
+    )
+  }
   const [settings, provider] = [yield* Settings.read(options), yield* ConfigProvider.ConfigProvider]
   const own: Production = {
     settings,
@@ -72,7 +79,7 @@ export const makeTcp = Effect.fnUntraced(function*(settings: NodeSettings["Servi
   const { network } = own.settings
   const { address, transport } = yield* Network.overTcp({
     ...network,
-    listen: options.listen ?? network.listen,
+    listen: options.listen,
     allowsInsecure: network.allowsInsecure ?? options.allowsInsecure
   }).pipe(inheriting(ConfigProvider.ConfigProvider, own.provider))
   own.tcpAddress = address
