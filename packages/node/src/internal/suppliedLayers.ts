@@ -37,7 +37,8 @@ export const readSettings = Effect.fnUntraced(function*(options: Settings.Option
   if (outer._tag === "Some" && testOptionsOf(outer.value) !== undefined) {
     return yield* reject(
       "this node already has its production layers, so it would use the real directory in a test. Give " +
-        "RaftNode.layerTest or the TestCluster the layer of RaftNode.serve, without RaftNode.layerSettings"
+        "RaftNode.layerTest or the TestCluster the layer of RaftNode.serve, without RaftNode.layerSettings. " +
+        "To test on a directory, remove RaftNode.layerTest instead"
     )
   }
   const [settings, provider] = [yield* Settings.read(options), yield* ConfigProvider.ConfigProvider]

@@ -20,7 +20,8 @@ export class NodeSettings extends Context.Service<NodeSettings, {
 
 const testNode = Attachment.shared<Raft.Options>("TestNode")
 
-const noDirectory = "the node of RaftNode.layerTest or a TestCluster has no directory: provide RaftNode.layerSettings"
+const noDirectory = "the node of RaftNode.layerTest or a TestCluster has no directory. To test on files, provide " +
+  "RaftNode.layerSettings and a Transport instead of RaftNode.layerTest"
 
 /**
  * The settings of a node in a test, which has no directory and reads no variable.
