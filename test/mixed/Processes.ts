@@ -33,8 +33,8 @@ export const start = Effect.fnUntraced(function*(settings: Settings) {
 
 export type Member = Effect.Success<ReturnType<typeof start>>
 
-export const until = <A, E, R>(effect: Effect.Effect<A, E, R>, isMet: (value: A) => boolean) =>
-  Effect.repeat(effect, { until: isMet, schedule: Schedule.spaced(50) }).pipe(orStalled(() => `${isMet}`))
+export const until = <A, E, R>(effect: Effect.Effect<A, E, R>, isMet: (value: A) => boolean, log = () => "") =>
+  Effect.repeat(effect, { until: isMet, schedule: Schedule.spaced(50) }).pipe(orStalled(() => `${isMet}\n${log()}`))
 
 export const leaderOf = (members: ReadonlyArray<Member>) =>
   until(

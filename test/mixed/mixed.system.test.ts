@@ -94,7 +94,8 @@ const rebuildsOnePart = Effect.fnUntraced(function*(member: Member) {
   )
   yield* until(
     Effect.andThen(writes.adds, restarted.run("status")),
-    ({ alarms = [] }) => alarms.every(({ kind }) => kind !== "state")
+    ({ alarms = [] }) => alarms.every(({ kind }) => kind !== "state"),
+    restarted.log
   )
   assert.deepStrictEqual(yield* restarted.run("state"), yield* state)
   isSame()
