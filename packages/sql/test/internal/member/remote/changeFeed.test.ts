@@ -73,7 +73,7 @@ it.effect.each(["kill", "isolate"] as const)(
         yield* cluster.leader.run(create)
         const { remote, sql, value } = yield* connect(cluster.network)
         const results = yield* sql.reactiveMailbox({ t: [] }, value)
-        assert.deepStrictEqual(yield* after(1, results), [0])
+        assert.strictEqual(yield* Queue.take(results), 0)
         const { member } = yield* failoverOf(remote).send({ _tag: "CatchUp", options: {} }, [])
         yield* cluster.node(member)[fault]
         yield* Effect.sleep(2000)
