@@ -154,7 +154,8 @@ describe("on a partitioned node", () => {
   it.effect("a reactive query resumes, whatever the case of its keys", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(setup)
+        // If n3 applied the setup after the subscription, it would rerun the query.
+        yield* cluster.node("n3").run(setup)
         const seen: Array<number | undefined> = []
         const live = SqlClient.SqlClient.use((sql) =>
           Stream.runForEach(
