@@ -1,0 +1,117 @@
+/**
+ * The remedies for a faulty deploy, which the node, `ReleaseTest` and the rehearsal all print.
+ *
+ * A reader who follows one literally gets a rollout without failed calls, and a remedy that discards data says so. Each
+ * starts with a capital letter and has no final period.
+ */
+
+/** A deployed command that the next version has edited. */
+export interface Edit {
+  readonly tag: string
+  /** The version that is deployed. */
+  readonly deployed: number
+  /** The highest later version that has run and was rolled back. Its number must not be reused. */
+  readonly rolledBack?: number | undefined
+  /** Whether the new payload schema rejects payloads of the deployed one. */
+  readonly hasNewPayload?: boolean | undefined
+}
+
+/** A deployed command, and the higher version that replaces it. */
+export interface Replacement extends Omit<Edit, "rolledBack"> {
+  readonly next: number
+}
+
+const listOf = (items: ReadonlyArray<string>): string =>
+  items.length < 2 ? items.join("") : `${items.slice(0, -1).join(", ")} and ${items.at(-1)}`
+
+const asClause = (sentence: string): string => sentence.charAt(0).toLowerCase() + sentence.slice(1)
+
+/** The fields that an entry of `previous` needs beside its handler. */
+const fieldsOf = ({ deployed, hasNewPayload, next }: Replacement): ReadonlyArray<string> => [
+  ...deployed === next - 1 ? [] : [`version: ${deployed}`],
+  ...hasNewPayload === true ? ["payload"] : []
+]
+
+const asPrevious = (commands: ReadonlyArray<Replacement>): string => {
+  const entries = commands.map((command) => {
+    const fields = fieldsOf(command)
+    return `${command.tag}: ${fields.length === 0 ? "handler" : `{ ${fields.join(", ")}, handler }`}`
+  })
+  const handlers = commands.length === 1 ? "handler" : "handlers"
+  const payloads = commands.some(({ hasNewPayload }) => hasNewPayload) ? " and payload schema" : ""
+  return `the deployed ${handlers}${payloads} as \`previous: { ${entries.join(", ")} }\` in the options of \`toLayer\``
+}
+
+/** For commands whose results have changed without a new version. `edits` must not be empty. */
+export const declareEdits = (edits: ReadonlyArray<Edit>): string => {
+  const commands = edits.map((edit) => ({ ...edit, next: Math.max(edit.deployed, edit.rolledBack ?? 0) + 1 }))
+  const versions = commands.map(({ next, tag }) => `\`version: ${next}\` on ${tag}`)
+  return `Set ${listOf(versions)}, and keep ${asPrevious(commands)}`
+}
+
+/** For a node, which cannot name the edited commands or their versions. It is short, because alarms are truncated. */
+export const declareAnyEdit = "To edit a command, raise its `version` and keep the old handler, unchanged, as " +
+  "`previous`. For `onDue`, use `dueVersion` and `previousDue`"
+
+/** For a `due` or `onDue` whose results differ from those of version `deployed`. */
+export const declareDueEdit = (deployed: number): string =>
+  `Set \`dueVersion: ${deployed + 1}\`, and keep the deployed \`due\` and \`onDue\` as \`previousDue\``
+
+/**
+ * For a service that no longer has the `due` which its cluster has enabled. `deployed` is the version of that `due`.
+ */
+export const disableDue = (deployed: number): string =>
+  "A deployed `due` cannot be removed. To switch it off, pass `due: () => Infinity` and " +
+  `\`onDue: (state) => state\`. ${declareDueEdit(deployed)}`
+
+/** For entries of `previous` whose results differ from those of the deployed handlers. */
+export const matchPrevious = (commands: ReadonlyArray<Pick<Edit, "tag" | "deployed">>): string =>
+  `Make ${
+    listOf(
+      commands.map(({ deployed, tag }) =>
+        `the \`previous\` entry of ${tag} behave as the deployed version ${deployed} does`
+      )
+    )
+  }`
+
+/** For a `previousDue` whose results differ from those of the deployed functions. */
+export const matchPreviousDue = "Make `previousDue` behave as the deployed `due` and `onDue` do"
+
+/** For commands with a raised version, whose deployed handlers the next version lacks. */
+export const keepPrevious = (commands: ReadonlyArray<Replacement>): string =>
+  `Keep ${asPrevious(commands)}. Otherwise, calls of ${listOf(commands.map(({ tag }) => tag))} fail with Busy ` +
+  "during a rollout on several nodes"
+
+/** For a raised `dueVersion`, if the next version lacks the deployed functions. */
+export const keepPreviousDue = "Keep the deployed `due` and `onDue` as `previousDue` for a rollout on several nodes"
+
+/** For a deployed entry of `migrations` that has been edited, moved or removed. */
+export const restoreMigration = "Disks and backups may still need the deployed entry. Restore it, and append a new step"
+
+/** For a new entry of `migrations` with the stored name of another one. `entry` counts from 1. */
+export const nameMigration = (entry: number): string =>
+  `Wrap entry ${entry} in \`Migration.all([…], { name: "…" })\` with a name of its own, so that a node notices if ` +
+  "the entries are ever swapped"
+
+/**
+ * For a difference in a deploy with new migration steps, which `steps` describes. A step that loses rows also changes
+ * the results of unedited handlers, so `otherwise`, the advice for the handlers, comes second.
+ */
+export const checkStepsFirst = (steps: ReadonlyArray<string>, otherwise: string): string =>
+  steps.length === 0
+    ? otherwise
+    : `First check ${listOf(steps)}, which this deploy adds: a step that loses or changes data also changes the ` +
+      `results of unedited handlers. If the migrated state is correct, ${asClause(otherwise)}`
+
+/** For a migrated state that differs from the one that the new handlers compute from the same commands. */
+export const alignStepAndHandlers = "Make the migration and the handlers compute the same value. Otherwise migrate " +
+  "to a constant, raise the `version` of each command that writes another value, and let its `previous` handler " +
+  "write the constant"
+
+/** For two versions whose states differ before the first command. */
+export const restoreInitialState = "Restore the initial state and the deployed migrations, and write the new value " +
+  "with a command. A new migration must turn the old initial state into the new one"
+
+/** For a service that has a state, but that the next version does not run. */
+export const listOrRetire = (service: string): string =>
+  `List the service again, or discard its state with Replicated.retired("${service}")`
