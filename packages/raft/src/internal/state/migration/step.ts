@@ -43,6 +43,8 @@ export interface Entry {
   /** The stored schema of a `migrateFrom`. */
   readonly schema: Codec
   readonly steps?: ReadonlyArray<Step>
+  /** See `entryNames.ts`. */
+  readonly name?: string
 }
 
 /** Undefined for a `migrateFrom`. */
