@@ -5,17 +5,25 @@ export const rehearsals: ReadonlyArray<Row> = [
   {
     name: "rehearsal-keeps-an-edited-result",
     file: "raft/servicePair.ts",
-    find: "      this.next.set(diff.corrected)\n",
-    replace: "",
+    find: "    this.next.set(diff.corrected)\n    return { difference, earlier: [] }",
+    replace: "    return { difference, earlier: [] }",
     removes: "starts each rehearsed call from equal states",
     test: "packages/raft/test/shared/Rehearse.test.ts"
   },
   {
     name: "rehearsal-ignores-new-deadlines",
     file: "raft/lockstep.ts",
-    find: " || (isInStep && isDue(next))",
+    find: " || (isComparable && isDue(next))",
     replace: "",
     removes: "compares a deadline that only the new version finds due",
     test: "packages/raft/test/shared/Rehearse.test.ts"
+  },
+  {
+    name: "rehearsal-trusts-its-own-comparison",
+    file: "raft/finalChecks.ts",
+    find: "hashOf(deployed) === hashOf(replayed)",
+    replace: "hashOf(deployed) === hashOf(deployed)",
+    removes: "confirms the rehearsed state with the members' hash",
+    test: "packages/raft/test/shared/Rehearse.hashes.test.ts"
   }
 ]

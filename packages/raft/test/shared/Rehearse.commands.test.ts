@@ -137,14 +137,11 @@ describe("a new version of a command", () => {
       assert.match(report.unchecked[0] ?? "", /^2 calls of app\/Shop.Edit could not .* lacks that handler\.$/)
     }))
 
-  it.effect("that was rolled back changes the advice only for its own command", () =>
+  it.effect("that was rolled back is skipped in the advice, which names all edited commands", () =>
     Effect.gen(function*() {
       const rolledBack = [...log, call("Edit@3", { n: 1 }), call("Edit@2", { n: 1 })]
       const { problems } = yield* rehearse(counter(), counter({ edit: () => 7, other: () => 7 }), rolledBack)
-      assert.deepStrictEqual(problems.map(({ advice }) => advice.split(",")[0]), [
-        "Set `version: 4` on Edit",
-        "Set `version: 2` on Other"
-      ])
+      assert.strictEqual(problems[0]?.advice.split(",")[0], "Set `version: 4` on Edit and `version: 2` on Other")
     }))
 })
 
@@ -196,6 +193,6 @@ describe("several services", () => {
         assert.include((yield* rehearse([shop, stock], next, log)).rollback.reason, "has a new migration")
       }
       const added = yield* rehearse(shop, [shop, stock], [enable(), edit()])
-      assert.include(added.unchecked, "The deploy rolls back only until app/Stock is used.")
+      assert.deepStrictEqual(added.rollback, { isPossible: true, reason: "only until app/Stock is used" })
     }))
 })

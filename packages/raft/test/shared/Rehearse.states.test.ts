@@ -120,7 +120,7 @@ describe("a new state schema", () => {
     Effect.gen(function*() {
       const unused = yield* rehearse(deployed, optional({}), log)
       assert.isTrue(unused.rollback.isPossible)
-      assert.include(unused.unchecked.join(), "rolls back only until it stores a field")
+      assert.include(unused.rollback.reason, "only until app/Shop stores a field")
       const used = yield* rehearse(deployed, optional({ note: 6 }, { version: 2 }), log)
       assert.deepStrictEqual(found(used), [])
       assert.include(used.rollback.reason, "cannot read the new state of app/Shop")

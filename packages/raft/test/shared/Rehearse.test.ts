@@ -145,9 +145,22 @@ describe("handlers", () => {
       assert.include(unchecked.join(), "Order@2, which is newer than the deployed version")
     }))
 
+  it.effect.each([
+    { edits: { version: 2 }, problems: ["VersionReused 1"] },
+    { edits: { version: 3, hasPrevious: true, dueVersion: 2 }, problems: ["VersionReused 1"] },
+    { edits: { version: 3 }, problems: [] }
+  ])(
+    "reports a version that was rolled back, and is declared again: $edits",
+    ({ edits, problems }) =>
+      Effect.map(rehearse(shop(), shop(edits), [...log, call("Order@2")]), (report) => {
+        assert.deepStrictEqual(found(report), problems)
+        for (const { advice } of report.problems) assert.match(advice, /`version: 3`.*version: 1, handler/)
+      })
+  )
+
   it.effect("names a forgotten previous handler", () =>
     Effect.map(rehearse(shop(), shop({ version: 2, dueVersion: 2 }), log), ({ unchecked }) => {
-      assert.match(unchecked.join(), /Order .*`previous`.*onDue .*`previousDue`/)
+      assert.match(unchecked.join(), /Order .*`previous: { Order: handler }`.*onDue .*`previousDue`/)
     }))
 
   it.effect("reports another initial state once", () =>
@@ -245,6 +258,33 @@ describe("migrations", () => {
         ])
       })
   )
+
+  const resum = Migration.set("sums", Schema.Int, { row: { sums: Schema.Int } }, ({ sums }) => sums)
+  const again = Migration.all([set(same)], { name: "again" })
+  it.effect.each([
+    { steps: [resum, toCents], first: "MigrationChanged 1" },
+    { steps: [again, toCents], first: "MigrationChanged 1" },
+    { steps: [], first: "MigrationChanged 1" },
+    { steps: [toCents, again], first: undefined }
+  ])(
+    "compares the deployed entries: $first (%#)",
+    ({ first, steps }) =>
+      Effect.map(deploy(release(steps, 100), release([toCents], 100)), (report) => {
+        assert.strictEqual(found(report)[0], first)
+        assert.notInclude(found(report), "RestoreFails 1")
+      })
+  )
+
+  it.effect("first asks for a name for a new step with the path of a deployed one", () =>
+    Effect.map(deploy(release([toCents, set(same)], 100), release([toCents], 100)), (report) => {
+      assert.deepStrictEqual(found(report), [])
+      assert.match(report.unchecked[0] ?? "", /^Entries 1 and 2 .* Wrap entry 2 in/)
+    }))
+
+  it.effect("suspects a new step before a handler whose results differ", () =>
+    Effect.map(deploy(release([toCents], 100, 2)), ({ problems: [problem] }) => {
+      assert.match(problem?.advice ?? "", /^First check Migration.set\("orders.price".*`version: 2` on Sum/)
+    }))
 
   it.effect("names the step, the row and the handler that disagree", () =>
     Effect.map(deploy(release([toCents])), ({ problems: [problem] }) => {

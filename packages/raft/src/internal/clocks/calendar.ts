@@ -71,13 +71,25 @@ export const withoutNode: DateSource = {
 }
 
 /** Connects the services that have `time: "date"` to their node, which starts after them. */
-export interface Calendar {
-  /** The node sets this before it applies an entry. */
-  source: DateSource
+export class Calendar {
   /** The IDs of the services whose state still has cluster times; see `dateConversion.ts`. */
-  unconverted: ReadonlySet<string>
+  unconverted: ReadonlySet<string> = new Set()
   /** The ID of the service with dates that a query reads, if any. */
   readonly serviceOf: (query: unknown) => string | undefined
+  #source = withoutNode
+
+  constructor(serviceOf: (query: unknown) => string | undefined) {
+    this.serviceOf = serviceOf
+  }
+
+  get source(): DateSource {
+    return this.#source
+  }
+
+  /** The node calls this before it applies an entry. */
+  connect(source: DateSource): void {
+    this.#source = source
+  }
 }
 
 /** Undefined while the service runs in cluster time. */

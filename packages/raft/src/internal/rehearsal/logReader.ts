@@ -11,8 +11,11 @@ import { SessionStateMachine } from "../commands/apply/sessionStateMachine.ts"
 import * as EntryFormat from "../commands/entryFormat.ts"
 import type { SessionTable } from "../commands/sessions/sessionTable.ts"
 import { lineOf } from "../reporting/defects.ts"
-import { printable, RehearsalError } from "./findings.ts"
+import type { Findings } from "./finding.ts"
 import type { Lockstep } from "./lockstep.ts"
+import { printable } from "./printer.ts"
+import { notDeployed, RehearsalError } from "./rehearsalError.ts"
+import type { Tally } from "./tally.ts"
 
 /** A batch ends at each change of the time, and slicing costs as much as the slice is long. */
 const maxBatch = 64
@@ -23,24 +26,20 @@ const enabledAt = (batch: Entries.Entries): ReadonlyArray<string> =>
     ? EntryFormat.decode(Entries.payloadAt(batch, batch.first))?.agreed ?? []
     : []
 
-export const notDeployed = (reason: string): RehearsalError =>
-  new RehearsalError({
-    message: printable(`the data is not from the services given as the deployed version: ${reason}`)
-  })
-
 /** Returns a function that applies entries. `onApplied` receives the last index of each batch. */
 export const make = Effect.fnUntraced(
-  function*(lockstep: Lockstep, sessionTable: SessionTable, onApplied: (index: number) => void) {
-    const { findings, next, old } = lockstep
+  function*(lockstep: Lockstep, sessionTable: SessionTable, tally: Tally, onApplied: (index: number) => void) {
+    const { next, old } = lockstep
+    const count = (findings: Findings): void => void tally.add(findings)
     let index = 0
     // This state machine supports whatever the log enables, because each release checks the capabilities itself.
     const abilities = [...sessionTable.agreed]
     const machine = StateMachine.of({
       abilities,
-      apply: (commands) => Effect.forEach(commands, (command) => lockstep.apply(command)),
-      agree: () => lockstep.agree(),
+      apply: (commands) => Effect.forEach(commands, (command) => Effect.map(lockstep.apply(command), count)),
+      agree: () => Effect.map(lockstep.agree(), count),
       due: () => Math.min(old.due(), next.due()),
-      wake: (now) => void lockstep.wake(now, index),
+      wake: (now) => count(lockstep.wake(now, index)),
       read: () => Effect.void,
       snapshot: Effect.succeed(Stream.empty),
       restore: () => Effect.void
@@ -71,12 +70,7 @@ export const make = Effect.fnUntraced(
           Effect.catchDefect((cause) => Effect.fail(failed(cause)))
         )
         if (blockedReason !== undefined) return yield* notDeployed(blockedReason)
-        if (old.list.missingDue !== undefined) {
-          lockstep.newVersions.hasGaps = true
-          findings.note(
-            "Some deadlines were skipped, because the log names a `dueVersion` that the deployed version lacks."
-          )
-        }
+        count(lockstep.endBatch())
         onApplied(last)
         index = last + 1
       }

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
 import { type Command, SnapshotUnsupported } from "../../StateMachine.ts"
-import { withoutNode } from "../clocks/calendar.ts"
+import { type DateSource, withoutNode } from "../clocks/calendar.ts"
 import { ServiceList } from "../commands/services/serviceList.ts"
 import type { SessionTable } from "../commands/sessions/sessionTable.ts"
 import * as SessionTableSnapshot from "../commands/sessions/sessionTableSnapshot.ts"
@@ -16,7 +16,8 @@ import { codecsOf, prefixOf } from "../service/definition/multiService.ts"
 import type { NodeLayer } from "../service/definition/serviceClass.ts"
 import { machineSlots } from "../service/machine/slot.ts"
 import { mayBeJson } from "../service/restore/restoreState.ts"
-import { RehearsalError } from "./findings.ts"
+import { RehearsalError } from "./rehearsalError.ts"
+import type { Typed } from "./values.ts"
 
 export type Release = Effect.Success<ReturnType<typeof make>>
 
@@ -26,6 +27,17 @@ const typedStateIn = <E>(snapshot: Stream.Stream<Uint8Array, E>) =>
     return opened.sections.find(({ id }) => id === SnapshotSections.typedId)?.bytes
   })
 
+/** The dates that the replayed log has set. */
+const datesIn = (table: SessionTable): DateSource => ({
+  ...withoutNode,
+  get logged() {
+    return table.date
+  }
+})
+
+/** No part is opened, so any capability may be that of a part, unless it concerns `due`. */
+const mayBeOfPart = (capability: string): boolean => !capability.includes("+due")
+
 export const make = Effect.fnUntraced(function*(layers: ReadonlyArray<NodeLayer<never>>, table: SessionTable) {
   const services = yield* Effect.try({
     try: () => servicesOf(layers.filter((layer) => withParts.find(layer) === undefined)),
@@ -33,20 +45,9 @@ export const make = Effect.fnUntraced(function*(layers: ReadonlyArray<NodeLayer<
   })
   const machine = yield* nodeMachineOf(services)
   const [slots, typed] = [machineSlots.find(machine) ?? [], typedMachine.find(machine)]
-  if (typed?.calendar) {
-    typed.calendar.source = {
-      ...withoutNode,
-      get logged() {
-        return table.date
-      }
-    }
-  }
-  const unblocked = { ...machine, abilities: [...machine.abilities ?? []] }
-  const list = new ServiceList(unblocked)
+  typed?.calendar?.connect(datesIn(table))
+  const list = new ServiceList(machine, mayBeOfPart)
   const agree = Effect.suspend(() => {
-    // No part is opened, so any capability may be that of a part, unless it concerns `due`.
-    const { abilities } = unblocked
-    abilities.push(...table.agreed.filter((each) => !each.includes("+due") && !abilities.includes(each)))
     list.agree(table.agreed)
     return machine.agree?.(table.agreed) ?? Effect.void
   })
@@ -71,6 +72,7 @@ export const make = Effect.fnUntraced(function*(layers: ReadonlyArray<NodeLayer<
     codecs: codecsOf(services),
     commands: new Map(commands.map((each) => [each.name, each])),
     hasParts: layers.some((layer) => withParts.find(layer) !== undefined),
+    states: (): ReadonlyArray<Typed> => slots.map(({ service, state }) => [service.described.state.ast, state]),
     /** Returns why the snapshot is unreadable, if it is. */
     restore: <E>(snapshot: Stream.Stream<Uint8Array, E>): Effect.Effect<string | undefined, E> =>
       SessionTableSnapshot.restore({ restore }, table, snapshot).pipe(

@@ -11,9 +11,11 @@ import type { Key } from "../sortedMap/keyOrder.ts"
 import * as InvalidRows from "../state/snapshot/invalidRows.ts"
 import { indexesOf } from "../table/table.ts"
 import { type Index, positionsOf } from "../table/tableIndex.ts"
-import { Findings } from "./findings.ts"
+import type { Finding, Findings, RowFlaw } from "./finding.ts"
+import type { Printer } from "./printer.ts"
 import * as Rows from "./rows.ts"
 import type { ServicePair } from "./servicePair.ts"
+import { Tally } from "./tally.ts"
 
 type AST = SchemaAST.AST
 
@@ -68,8 +70,10 @@ function* indexesIn(ast: AST | undefined, value: unknown, path: string): Generat
   }
 }
 
-const checkIndex = ({ index, keyAst, path, rows }: StoredIndex, service: string, findings: Findings): void => {
-  const owners = new Map<string, Key>()
+function* flawsOfIndex(stored: StoredIndex, service: string, printer: Printer): Generator<Finding<RowFlaw>> {
+  const { index, keyAst, path, rows } = stored
+  const [place, owners] = [{ service, index: index.name, path }, new Map<string, Key>()]
+  const show = (key: Key) => printer.key([keyAst, key])
   for (const [key, row] of rows) {
     try {
       const positions = positionsOf(index, key, row)
@@ -78,51 +82,34 @@ const checkIndex = ({ index, keyAst, path, rows }: StoredIndex, service: string,
         const owner = owners.get(text)
         owners.set(text, key)
         if (owner === undefined) continue
-        findings.add({
-          kind: "Duplicates",
-          service,
-          summary: `the unique index ${index.name} of ${path} has duplicates`,
-          example: () => `the rows at the keys ${findings.key([keyAst, owner])} and ${findings.key([keyAst, key])}`,
-          advice: "Remove the duplicates with a command first, or return undefined for them from the index function"
-        })
+        yield { _tag: "Duplicates", ...place, example: () => `the rows at the keys ${show(owner)} and ${show(key)}` }
       }
     } catch (error) {
-      findings.add({
-        kind: "IndexThrows",
-        service,
-        summary: `the index ${index.name} of ${path} throws for stored rows`,
-        example: () => `at the key ${findings.key([keyAst, key])}: ${findings.quote(lineOf(error))}`,
-        advice: "Correct the index function, so that it accepts every stored row. It may return undefined to omit a row"
-      })
+      yield { _tag: "IndexThrows", ...place, example: () => `at the key ${show(key)}: ${printer.quote(lineOf(error))}` }
     }
   }
 }
 
-const problemsOf = ({ id, service, state }: Slot, { secrets }: Findings) => {
-  const [{ ast }, findings] = [service.described.state, new Findings()]
-  findings.secrets = secrets
-  for (const each of indexesIn(ast, state, "state")) checkIndex(each, id, findings)
+function* flawsIn({ id, service, state }: Slot, printer: Printer): Generator<Finding<RowFlaw>> {
+  const { ast } = service.described.state
+  for (const each of indexesIn(ast, state, "state")) yield* flawsOfIndex(each, id, printer)
   for (const { path, reason, rows } of withoutPauses(InvalidRows.find(ast, state))) {
-    const place = ["state", ...path].join(".")
-    findings.add({
-      kind: "InvalidRows",
+    yield {
+      _tag: "InvalidRows",
       service: id,
-      summary: rows ? `stored rows of ${place} fail a check` : `the stored value of ${place} fails a check`,
+      path: ["state", ...path].join("."),
+      hasRows: rows !== undefined,
       count: rows?.count ?? 1,
-      example: () => findings.quote(rows ? `at the key ${rows.key}: ${reason}` : reason),
-      advice: "Relax the check until a command or a migration has corrected the data"
-    })
+      example: () => printer.quote(rows ? `at the key ${rows.key}: ${reason}` : reason)
+    }
   }
-  return findings.problems
 }
 
 /** What the deployed release has to the same extent is no problem of the deploy. */
-export const check = ({ id, next, old }: ServicePair, findings: Findings): void => {
-  const problems = problemsOf(next, findings)
-  const known = problems.length === 0 ? [] : problemsOf(old, findings)
-  for (const problem of problems) {
-    if (known.some(({ count, summary }) => summary === problem.summary && count >= problem.count)) {
-      findings.note(`${id}: ${problem.summary} in the deployed version too, which does not count as a problem.`)
-    } else findings.add({ ...problem, example: () => problem.example })
-  }
+export const check = ({ next, old }: ServicePair, printer: Printer): Findings => {
+  const flaws = new Tally<RowFlaw>().add(flawsIn(next, printer)).all
+  const deployed = new Tally<RowFlaw>().add(flaws.length === 0 ? [] : flawsIn(old, printer))
+  return flaws.map(({ count, example, fact }) =>
+    deployed.countOf(fact) >= count ? { _tag: "AlsoDeployed", flaw: fact } : { ...fact, count, example: () => example }
+  )
 }

@@ -1,5 +1,5 @@
 /** Creates the calendar for the services with `time: "date"`. */
-import { type Calendar, withoutNode } from "../../clocks/calendar.ts"
+import { Calendar } from "../../clocks/calendar.ts"
 import { isQueryRequest, RerunBatch } from "../definition/localQueries.ts"
 import { type HostedService, type HostedServices, prefixOf } from "../definition/multiService.ts"
 
@@ -21,5 +21,5 @@ export const calendarOf = (services: HostedServices): Calendar | undefined => {
     if (query instanceof RerunBatch) return query.firstRequests.map(serviceOf).find((id) => id !== undefined)
     return isQueryRequest(query) ? queries.get(query.tag) : undefined
   }
-  return { source: withoutNode, unconverted: new Set(), serviceOf }
+  return new Calendar(serviceOf)
 }

@@ -1,0 +1,37 @@
+/** Chooses the advice for a handler whose results differ, in view of everything else that the rehearsal has found. */
+import * as Arr from "effect/Array"
+import * as Advice from "../../../shared/DeployAdvice.ts"
+import type { Fact, Handler } from "../finding.ts"
+
+type EditFlaw = Extract<Fact, { readonly _tag: "Edited" | "PayloadRejected" | "VersionReused" }>
+
+const isEdit = (fact: Fact): fact is EditFlaw => ["Edited", "PayloadRejected", "VersionReused"].includes(fact._tag)
+
+const isOfPrevious = (flaw: EditFlaw): boolean => flaw._tag !== "VersionReused" && flaw.isPrevious
+
+const editOf = ({ name, tag, version }: Handler, facts: ReadonlyArray<Fact>): ReadonlyArray<Advice.Edit> => {
+  if (tag === undefined) return []
+  const later = facts.flatMap((each) =>
+    each._tag === "LaterVersion" && each.handler.name === name ? [each.version] : []
+  )
+  const hasNewPayload = facts.some((each) => each._tag === "PayloadRejected" && each.handler.name === name)
+  return [{ tag, deployed: version, rolledBack: Math.max(0, ...later), hasNewPayload }]
+}
+
+/** Names all commands of the service that need the same remedy, so that one more rehearsal suffices. */
+const remedyOf = (flaw: EditFlaw, facts: ReadonlyArray<Fact>): string => {
+  const [{ handler, service }, isPrevious] = [flaw, isOfPrevious(flaw)]
+  if (handler.tag === undefined) return isPrevious ? Advice.matchPreviousDue : Advice.declareDueEdit(handler.version)
+  const alike = facts.filter(isEdit).filter((each) => each.service === service && isOfPrevious(each) === isPrevious)
+  const edits = Arr.dedupeWith(alike.map((each) => each.handler), (one, other) => one.name === other.name)
+    .flatMap((each) => editOf(each, facts))
+  return isPrevious ? Advice.matchPrevious(edits) : Advice.declareEdits(edits)
+}
+
+export const editAdvice = (flaw: EditFlaw, facts: ReadonlyArray<Fact>): string => {
+  const remedy = remedyOf(flaw, facts)
+  if (flaw._tag === "VersionReused") return `${remedy}. If that version still runs, rehearse from it instead`
+  if (flaw._tag === "PayloadRejected") return remedy
+  const steps = facts.flatMap((each) => each._tag === "NewSteps" && each.service === flaw.service ? each.steps : [])
+  return Advice.checkStepsFirst(steps, remedy)
+}
