@@ -3,6 +3,7 @@ import { isInternal } from "../../../shared/InternalCommands.ts"
 import * as Text from "../../../shared/Text.ts"
 import { firstIn, isEnabled } from "../../capabilities/serviceCapabilities.ts"
 import { isExhaustion } from "../../primitives/resourceErrors.ts"
+import { StepFailed } from "../../state/migration/runSteps.ts"
 import { explainMismatch } from "../../state/migration/suggestedSteps.ts"
 import type { JsonScanner, Reading } from "../../state/snapshot/jsonScanner.ts"
 import { Unsupported } from "../../state/snapshot/unsupported.ts"
@@ -40,7 +41,7 @@ function* withOrderHint({ described: { id } }: HostedService, reading: Reading<u
   try {
     return yield* reading
   } catch (cause) {
-    if (isExhaustion(cause) || cause instanceof NewerState) throw cause
+    if (isExhaustion(cause) || cause instanceof NewerState || cause instanceof StepFailed) throw cause
     const hint = `If ${id} was not always the first typed service, restore the original order in Replicated.node`
     const message = cause instanceof Unsupported
       ? `${cause.message}. ${hint}`
@@ -108,6 +109,7 @@ const opening = "[\"effect-raft/services\","
 const readerOf = (services: HostedServices): StateCodec<States>["read"] => {
   const { first, others } = services
   const all = [first, ...others]
+  const canBeReordered = all.filter(({ isUnlisted }) => !isUnlisted).length > 1
   return function*(source, conversion) {
     let states = initialStates(services)
     if (!(yield* source.startsWith(opening))) {
@@ -117,11 +119,8 @@ const readerOf = (services: HostedServices): StateCodec<States>["read"] => {
         return states
       }
       const reading = owner.snapshots.read(source, conversion)
-      return replace(
-        states,
-        owner,
-        yield* others.length === 0 ? reading : readingOf(owner.described.id, withOrderHint(owner, reading))
-      )
+      const explained = canBeReordered ? withOrderHint(owner, reading) : reading
+      return replace(states, owner, yield* others.length === 0 ? reading : readingOf(owner.described.id, explained))
     }
     yield* source.expect("[")
     yield* source.value()

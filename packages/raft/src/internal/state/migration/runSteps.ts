@@ -4,6 +4,7 @@ import * as Schema from "effect/Schema"
 import * as Json from "../../../shared/Json.ts"
 import { isExhaustion } from "../../primitives/resourceErrors.ts"
 import { lineOf } from "../../reporting/defects.ts"
+import { mayBeOmitted } from "../../schema/ast/schemaAst.ts"
 import { setField, write } from "../../schema/values/strictJson.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
 import * as Path from "../snapshot/fieldPath.ts"
@@ -14,10 +15,20 @@ import * as StreamingDecoder from "../snapshot/streamingDecoder.ts"
 import * as StreamingEncoder from "../snapshot/streamingEncoder.ts"
 import { Unsupported } from "../snapshot/unsupported.ts"
 import type { Link } from "./chain.ts"
-import { type Codec, type ConvertStep, describe, type Fields, type FieldStep, follow, type SetStep } from "./step.ts"
+import {
+  type Codec,
+  type ConvertStep,
+  describe,
+  type Fields,
+  type FieldStep,
+  follow,
+  resultOf,
+  resultSchemaOf,
+  type SetStep
+} from "./step.ts"
 import * as StepInputs from "./stepInputs.ts"
 import * as StoredJson from "./storedJson.ts"
-import { changeEach, isOption, type Keys, printKeys, type Row } from "./storedRows.ts"
+import { changeEach, isNone, isOption, type Keys, printKeys, type Row } from "./storedRows.ts"
 
 /** Every runtime has this function, but the core compiles without the types of any. */
 declare const structuredClone: <A>(value: A) => A
@@ -29,11 +40,14 @@ interface Context extends Link {
   readonly initial: InitialField
 }
 
+/** A step cannot be applied to a stored state. */
+export class StepFailed extends Unsupported {}
+
 /** An earlier step's edit may fail while a later step reads its table. That error keeps its own step. */
 const failure = ({ step, version }: Link, cause: unknown, keys?: Keys): unknown => {
   if (cause instanceof Unsupported || isExhaustion(cause)) return cause
   const row = keys === undefined ? "" : ` for the row ${printKeys(keys)}`
-  return new Unsupported(
+  return new StepFailed(
     `${describe(step)}, entry ${version} of \`migrations\`, failed${row}: ${lineOf(cause)}. ` +
       "No data has changed. Correct the step, or start the version that ran before",
     { cause }
@@ -70,9 +84,6 @@ const readTopLevel = (fields: Fields, state: Row, context: Context, replaced?: s
 const encode = (schema: Codec, value: unknown): Reading<unknown> =>
   StoredJson.scan(StreamingEncoder.write(ChunkPlan.make(schema.ast, "checked"), value), StoredJson.read)
 
-/** The result is encoded inside a struct, because its schema may omit the key. */
-const resultSchemaOf = ({ name, schema }: SetStep): Codec => Schema.Struct({ [name]: schema })
-
 const copyField = (name: string, from: unknown, row: Row): void => {
   if (Predicate.isObject(from) && Object.hasOwn(from, name)) setField(row, name, from[name])
   else delete row[name]
@@ -84,11 +95,12 @@ function* setTopLevel(step: SetStep, state: Row, context: Context): Reading<void
   const readsStored = Object.keys(inputs).some((name) => Object.hasOwn(state, name))
   // A field that the snapshot predates takes today's initial value, unless the step adds stored data to it.
   if (!readsStored && absentIn(inputs, state).includes(step.name)) return
-  const value = step.compute(
+  const result = resultOf(
+    step,
     yield* readTopLevel(step.row, state, context, step.name),
     yield* readTopLevel(step.state, state, context, step.name)
   )
-  copyField(step.name, yield* encode(resultSchemaOf(step), { [step.name]: value }), state)
+  copyField(step.name, yield* encode(resultSchemaOf(step), result), state)
 }
 
 /** Whether a step converts a value inside this top-level field, which today's initial value has in its final form. */
@@ -133,7 +145,7 @@ function* changeOf(step: FieldStep, state: unknown, context: Context): Reading<(
   const inputs = yield* readTopLevel(step.state, isStruct(state) ? state : {}, context)
   const [read, codec] = [StepInputs.rowReader(step.row, name), PartCodec.make(resultSchemaOf(step).ast, "checked")]
   // The copy keeps a later step from editing a value that several rows share.
-  return (row) => copyField(name, Json.parse(write(codec.encode({ [name]: step.compute(read(row), inputs) }))), row)
+  return (row) => copyField(name, Json.parse(write(codec.encode(resultOf(step, read(row), inputs)))), row)
 }
 
 const isStruct = (json: unknown): json is Row => Predicate.isObject(json) && !(json instanceof StoredJson.Collection)
@@ -144,6 +156,18 @@ function* convert(step: ConvertStep, state: unknown, parent: JsonScanner): Readi
   const plan = ChunkPlan.make(step.from.ast, "checked")
   const old = yield* decode(state, parent, (source) => StreamingDecoder.read(plan, source))
   return yield* encode(step.to, step.compute(old))
+}
+
+/**
+ * A variant `None` without fields has the JSON of an empty `Option`, so only a path that ends in `:None` reaches it. A
+ * `set` with an optional result or a required input skips it even then: such a step may be deployed on 0.10.0, which
+ * skipped it, and must keep its result.
+ */
+const reachesNone = (step: FieldStep): boolean => {
+  const last = step.parent.at(-1)
+  if (last === undefined || !isNone(last)) return false
+  if (step._tag !== "set") return true
+  return !mayBeOmitted(step.schema.ast) && absentIn(step.row, { _tag: "None" }).length === 0
 }
 
 /** Returns the state after one step. Only `convert` replaces it. */
@@ -158,7 +182,7 @@ function* apply(state: unknown, context: Context, source: JsonScanner): Reading<
     if (!supplyParent(step, state, context)) return state
   }
   const change = yield* changeOf(step, state, context)
-  changeEach(state, { path: step.parent, hasGrid }, (row, keys) => {
+  changeEach(state, { path: step.parent, hasGrid, reachesNone: reachesNone(step) }, (row, keys) => {
     try {
       change(row)
     } catch (cause) {

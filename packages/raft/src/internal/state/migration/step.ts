@@ -1,5 +1,6 @@
 /** The steps of `Migration`, as data. */
-import type * as Schema from "effect/Schema"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
 import * as Path from "../snapshot/fieldPath.ts"
 
 export type Codec = Schema.Codec<unknown, unknown>
@@ -59,6 +60,19 @@ export const targetOf = (text: string): Target => {
 
 export const pathOf = ({ name, parent }: Target): Path.Path => [...parent, Path.field(name)]
 
+/** The result is encoded inside a struct, because its schema may omit the key. */
+export const resultSchemaOf = ({ name, schema }: SetStep): Codec => Schema.Struct({ [name]: schema })
+
+/**
+ * Runs `compute`, and returns a value of `resultSchemaOf`. The result `undefined` omits an `optionalKey`. A schema that
+ * accepts `undefined` stores it as null, and deployed steps depend on that.
+ */
+export const resultOf = (step: SetStep, row: unknown, state: unknown): Record<string, unknown> => {
+  const value = step.compute(row, state)
+  const isAbsent = value === undefined && SchemaAST.isOptional(step.schema.ast) && !Schema.is(step.schema)(value)
+  return isAbsent ? {} : { [step.name]: value }
+}
+
 /** The step's call, without its schemas and functions. */
 export const describe = (step: Step): string => {
   if (step._tag === "convert") return "Migration.convert(…)"
@@ -67,7 +81,7 @@ export const describe = (step: Step): string => {
   return step._tag === "set" ? `Migration.set(${path}, …)` : `Migration.remove(${path})`
 }
 
-const withoutVariants = (path: Path.Path): string => Path.print(path.filter(({ _tag }) => _tag !== "Variant"))
+export const withoutVariants = (path: Path.Path): string => Path.print(path.filter(({ _tag }) => _tag !== "Variant"))
 
 const followOne = (path: Path.Path, step: Step): Path.Path | undefined => {
   if (step._tag === "convert") return undefined

@@ -1,6 +1,6 @@
 /** Finds the structs at a step's path in a stored state. `storedShape.ts` applies the same rules to a schema. */
 import * as Predicate from "effect/Predicate"
-import type { Path } from "../snapshot/fieldPath.ts"
+import type { Path, Segment } from "../snapshot/fieldPath.ts"
 import { Collection } from "./storedJson.ts"
 
 export type Row = Record<string, unknown>
@@ -19,10 +19,21 @@ export const isOption = (json: Row): boolean =>
     ? "value" in json && Object.keys(json).length === 2
     : json["_tag"] === "None" && Object.keys(json).length === 1
 
+export const isNone = (segment: Segment): boolean =>
+  segment._tag === "Variant" && segment.field === "_tag" && segment.value === "None"
+
+interface Route {
+  readonly path: Path
+  /** See `StoredShape.Place`. */
+  readonly hasGrid: boolean
+  /** Whether `{ _tag: "None" }` is a row, instead of an empty `Option`. */
+  readonly reachesNone?: boolean
+}
+
 /** Calls `change` for each row. For the rows of a `Collection`, that happens when they are next read. */
 export const changeEach = (
   state: unknown,
-  { hasGrid, path }: { readonly path: Path; readonly hasGrid: boolean },
+  { hasGrid, path, reachesNone = false }: Route,
   change: (row: Row, keys: Keys | undefined) => void
 ): void => {
   /** A map's key stays as it is, even if it is a struct. */
@@ -57,8 +68,9 @@ export const changeEach = (
         Array.isArray(members) ? visitElements(members, offset, depth, keys) : visitFields(members, depth, keys)
       )
     } else if (Predicate.isObject(json)) {
-      if (isOption(json)) visit(json["value"], depth, keys)
-      else visitFields(json, depth, keys)
+      const isRow = !isOption(json) || (reachesNone && json["_tag"] === "None")
+      if (isRow) visitFields(json, depth, keys)
+      else visit(json["value"], depth, keys)
     }
   }
 

@@ -79,7 +79,7 @@ const stepOf = (mismatch: Mismatch): string => {
       const found = conversions.find(([, convert]) =>
         isAlwaysSet && stored.every((json) => accepts(type, convert(json)))
       )
-      const wrap = (schema: string) => isRequired(type) ? schema : `Schema.optional(${schema})`
+      const wrap = (schema: string) => isRequired(type) ? schema : `Schema.optionalKey(${schema})`
       return set(wrap(schemaOf(type)), wrap("Schema.Json"), found?.[0](field) ?? blank)
     }
     case "Content":

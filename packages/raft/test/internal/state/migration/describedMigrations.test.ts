@@ -39,3 +39,8 @@ it.each<readonly [string, ReadonlyArray<Entry>, ReadonlyArray<Entry>, ReadonlyAr
 it("rejects an empty name, which would turn off the check", () => {
   assert.throws(() => Migration.all([toCents], { name: "" }), /must not be empty/)
 })
+
+it("describes an absent result, so that `ReleaseTest` can compare it", () => {
+  const { steps } = describeMigration(Migration.set("zip", Schema.optionalKey(Schema.Int), {}, () => undefined))
+  assert.deepStrictEqual(steps?.[0]?.computes?.run({ row: {}, state: {} }), {})
+})

@@ -196,3 +196,20 @@ describe("a large table", () => {
     assert.match(error, /version: Migration\.set\("rows\.n", …\), entry 1 of `migrations`, failed for the row 2999: no/)
   })
 })
+
+it.each([
+  { schema: Schema.optionalKey(Schema.String), stored: {} },
+  // A deployed step must keep this result.
+  { schema: Schema.optional(Schema.String), stored: { zip: null } }
+])("stores the result undefined as $stored, in a row and at the top level", async ({ schema, stored }) => {
+  const Guest = Schema.Struct({ zip: Schema.optional(Schema.String) })
+  const steps = [Migration.set("zip", schema, {}, () => undefined)]
+  assert.deepEqual((await restore(layerOf(Schema.Array(Guest), [], steps), [{ zip: "1" }])).json, [stored])
+  assert.deepEqual((await restore(layerOf(Guest, {}, steps), { zip: "1" })).json, stored)
+})
+
+it("rejects the result undefined for a required field", async () => {
+  const step = Migration.set<Codec>("zip", Schema.String, {}, () => undefined)
+  const layer = layerOf(Schema.Struct({ zip: Schema.String }), { zip: "" }, [step])
+  assert.include(await errorOf(restore(layer, { zip: "1" })), "entry 1 of `migrations`, failed")
+})

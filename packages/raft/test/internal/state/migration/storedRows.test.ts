@@ -57,3 +57,62 @@ it("a step refuses a struct of more than 1,000 fields, instead of editing each o
   const field = { ...Object.fromEntries(many(1100, (at) => [`k${at}`, at])), n: 1 }
   assert.include(await errorOf(load("", Schema.Unknown, field)), "a struct has more than 1,000 fields")
 })
+
+const { Literal, TaggedStruct, Union } = Schema
+const [none, weekly] = [{ _tag: "None" }, { _tag: "Weekly", n: 1 }]
+const Weekly = TaggedStruct("Weekly", { n: Int })
+const optional = Schema.optional(Int)
+const retag = (path: string, tag: string) => Migration.set(path, Literal(tag), {}, () => tag)
+
+it.each<readonly [string, Codec, Migration.Migration, before: object, after: object]>([
+  ["renames a variant", TaggedStruct("B", {}), retag(":A._tag", "B"), { _tag: "A" }, { _tag: "B" }],
+  [
+    "renames a variant with another tag field",
+    Struct({ k: Literal("b") }),
+    retag(":k=a.k", "b"),
+    { k: "a" },
+    { k: "b" }
+  ],
+  [
+    "renames the tag field of a variant",
+    TaggedStruct("a", {}),
+    Migration.rename(":k=a.k", "_tag"),
+    { k: "a" },
+    { _tag: "a" }
+  ],
+  [
+    "changes a variant, and then renames it",
+    TaggedStruct("B", { n: Int }),
+    Migration.all([Migration.rename(":A.m", "n"), retag(":A._tag", "B")]),
+    { _tag: "A", m: 1 },
+    { _tag: "B", n: 1 }
+  ],
+  ["renames the variant None", TaggedStruct("Never", {}), retag(":None._tag", "Never"), none, { _tag: "Never" }],
+  ["renames a variant to None", TaggedStruct("None", {}), retag(":Never._tag", "None"), { _tag: "Never" }, none],
+  [
+    "gives the variant None its first field",
+    TaggedStruct("None", { n: Int }),
+    Migration.set(":None.n", Int, { row: { n: optional } }, ({ n }) => n ?? 0),
+    none,
+    { ...none, n: 0 }
+  ],
+  ["removes the last field of None", TaggedStruct("None", {}), Migration.remove(":None.n"), { ...none, n: 0 }, none],
+  [
+    "skips None for an optional result, as on 0.10.0",
+    TaggedStruct("None", { n: optional }),
+    Migration.set(":None.n", optional, { row: { n: optional } }, ({ n }) => n),
+    none,
+    none
+  ],
+  [
+    "skips None for a required input, as on 0.10.0",
+    TaggedStruct("None", { n: optional }),
+    Migration.set(":None.n", Int, { row: { n: Int } }, ({ n }) => n),
+    none,
+    none
+  ],
+  ["skips an empty Option", Schema.Option(Row), Migration.set("n", Int, {}, () => 1), none, none]
+])("a step %s", async (_, variant, step, before, after) => {
+  const layer = layerOf(Schema.Array(Union([variant, Weekly])), [], [step])
+  assert.deepEqual((await restore(layer, [before, weekly])).json, [after, weekly])
+})

@@ -120,3 +120,25 @@ it.effect("leaves a conversion open if it would lose data", () =>
   Effect.gen(function*() {
     assert.include(lineIn(yield* restore(Listings, empty, { listings: [{ title: { en: "a" } }] })), "=> YOUR_VALUE")
   }))
+
+it.effect("prints a step that leaves an optional key absent", () =>
+  Effect.gen(function*() {
+    const [state, stored] = [List(Struct({ zip: Schema.optionalKey(Name) })), [{ zip: 1234 }, {}]]
+    const line = lineIn(yield* restore(state, [], stored)).replace("YOUR_VALUE", "row.zip?.toString()")
+    assert.include(yield* restore(state, [], stored, [paste(line)]), `[{"zip":"1234"},{}]`)
+  }))
+
+it.effect("prints a step that reaches a variant named None", () =>
+  Effect.gen(function*() {
+    const state = List(Schema.Union(["None", "Weekly"].map((tag) => Schema.TaggedStruct(tag, { note: Name }))))
+    const line = lineIn(yield* restore(state, [], [{ _tag: "None" }]))
+    assert.include(yield* restore(state, [], [{ _tag: "None" }], [paste(line)]), `[{"_tag":"None","note":""}]`)
+  }))
+
+it.effect("does not blame the order of the services for a step that throws", () =>
+  Effect.gen(function*() {
+    const step = Migration.set("listings.title", Name, {}, () => assert.fail("no title"))
+    const detail = yield* restore(Listings, empty, { listings: [{}] }, [step], false)
+    assert.include(detail, "no title")
+    assert.notInclude(detail, "original order")
+  }))
