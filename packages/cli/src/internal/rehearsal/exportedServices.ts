@@ -53,7 +53,7 @@ const loadModule = Effect.fnUntraced(function*(module: Module) {
   if (found.length === 0) {
     return yield* cannotRun(
       `${module.label} exports no service. Name a module that exports a service class with a static layer, `
-        + "a result of toLayer, or the list that you pass to RaftNode.layer. "
+        + "a result of toLayer, or the list that you pass to RaftNode.serve or RaftNode.layer. "
         + "If the deployed version has its services in another module, name that with --deployed"
     )
   }
