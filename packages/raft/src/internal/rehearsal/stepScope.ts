@@ -1,4 +1,5 @@
 /** Follows the paths of migration steps through a state, to tell which steps may have changed a value. */
+import * as Arr from "effect/Array"
 import { pathOf, type Step } from "../state/migration/step.ts"
 import type { Path } from "../state/snapshot/fieldPath.ts"
 
@@ -59,15 +60,15 @@ export class StepScope {
     this.#cursors = cursors
   }
 
-  /** Drops the steps for other variants. A step may change the tag, so it is read before and after the migration. */
+  /** Drops the steps for other variants. Once a step may have changed the tag, the migrated tag counts too. */
   variant(before: unknown, after?: unknown): StepScope {
     if (!this.#hasVariants) return this
+    const structs = [before]
     const selected = this.#cursors.map(({ path, step }) => {
-      const start = path.findIndex(({ _tag }) => _tag !== "Variant")
-      const fits = path.slice(0, Math.max(start, 0)).every((each) =>
-        each._tag === "Variant" && [before, after].some((struct) => String(Object(struct)[each.field]) === each.value)
-      )
-      return fits ? [{ step, path: path.slice(start) }] : []
+      const [variants, rest] = Arr.span(path, (segment) => segment._tag === "Variant")
+      const fits = variants.every(({ field, value }) => structs.some((each) => String(Object(each)[field]) === value))
+      if (fits && rest.length <= 1) structs[1] = after
+      return fits ? [{ step, path: rest }] : []
     })
     return cached(this.#variants, selected.map(({ length }) => length).join(""), () => new StepScope(selected.flat()))
   }

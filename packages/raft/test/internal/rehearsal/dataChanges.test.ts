@@ -118,6 +118,17 @@ describe("the steps on a field", () => {
     assert.deepStrictEqual(counts, [[0, 0, 0], [0, 0, 2], [0, 1, 0]])
   })
 
+  it("follows a variant that becomes another one", () => {
+    const note = Schema.optionalKey(name)
+    const [Old, New] = [Schema.TaggedStruct("Old", { note }), Schema.TaggedStruct("New", { note })]
+    const rows = users(Schema.Union([Old, New]), { _tag: "Old", note: "kept" }, { _tag: "New", note: "lost" })
+    const { counts } = deploy(rows, users(New), [
+      Migration.remove("users:New.note"),
+      Migration.set("users:Old._tag", Schema.Literal("New"), {}, () => "New" as const)
+    ])
+    assert.deepStrictEqual(counts, [[0, 0, 1], [0, 1, 0]])
+  })
+
   it("enters classes, options, records and nested tables, and compares dates", () => {
     class Order extends Schema.Class<Order>("Order")({ at: Schema.DateTimeUtc, on: Schema.Date }) {}
     const Orders = Table.schema(Schema.Int, Order, { indexes: {} })
