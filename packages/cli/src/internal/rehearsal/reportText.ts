@@ -46,6 +46,11 @@ const comparison = (compared: Report["compared"]): string => {
   return `Compared ${FormatUnits.of(total, "call", "calls")}: ${handlers}.`
 }
 
+const verdictOn = ({ isPossible, reason }: Report["rollback"]): string => {
+  if (!isPossible) return `The deploy does not roll back. ${reason ?? ""}`
+  return reason === undefined ? "The deploy rolls back." : `The deploy rolls back ${reason}.`
+}
+
 export const report = ({ compared, problems, restoreMillis, rollback, unchecked }: Report): string =>
   [
     problems.length === 0 ? "Found no problems." : `Found ${FormatUnits.of(problems.length, "problem", "problems")}:`,
@@ -53,7 +58,7 @@ export const report = ({ compared, problems, restoreMillis, rollback, unchecked 
     "",
     ...paragraph(comparison(compared)),
     `The restore took ${Math.round(restoreMillis)} ms.`,
-    ...paragraph(`The deploy ${rollback.isPossible ? "rolls" : "does not roll"} back. ${rollback.reason ?? ""}`),
+    ...paragraph(verdictOn(rollback)),
     ...unchecked.length === 0 ? [] : ["Not checked:"],
     ...within(maxUncheckedLines, unchecked.map((sentence) => paragraph(sentence, "- ")))
   ].join("\n")

@@ -32,6 +32,16 @@ it("escapes control characters in every field", () => {
   assert.lengthOf(report.split("a\\u001b\\u202eb"), 7)
 })
 
+const clean = { problems: [], rollback: { isPossible: true }, restoreMillis: 0, compared: [], unchecked: [] }
+
+it.each([
+  [{ isPossible: true }, "The deploy rolls back."],
+  [{ isPossible: true, reason: "only until app/Shop is used" }, "The deploy rolls back only until app/Shop is used."],
+  [{ isPossible: false, reason: "app/Shop is retired" }, "The deploy does not roll back. app/Shop is retired"]
+])("states the rollback %j", (rollback, verdict) => {
+  assert.strictEqual(ReportText.report({ ...clean, rollback }).split("\n").at(-1), verdict)
+})
+
 it("shows a percentage only if the total is known", () => {
   assert.strictEqual(ReportText.progress({ stage: "replaying", done: 1, total: 3 }), "Replaying the log: 33%")
   assert.strictEqual(ReportText.progress({ stage: "replaying", done: 0, total: 0 }), "Replaying the log")
