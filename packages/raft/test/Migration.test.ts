@@ -130,7 +130,8 @@ describe("steps", () => {
     const initial = new State({ lots: HashMap.empty(), bids: Table.empty(Bids) })
     const expected = await restore(layerOf(State, initial, [whole]), stored, 4096)
     assert.isNotEmpty(expected.hashed)
-    assert.deepEqual(await restore(layerOf(State, initial, [steps]), stored, 4096), expected)
+    const { hashed, json, logged } = await restore(layerOf(State, initial, [steps]), stored, 4096)
+    assert.deepEqual([JSON.stringify(json), hashed, logged], [JSON.stringify(expected.json), expected.hashed, []])
   })
 })
 

@@ -6,7 +6,8 @@ import type { Step } from "./randomCommands.ts"
 import type { Found } from "./shrink.ts"
 
 /** Strips the snapshot envelope from a state. */
-const plain = (state: string): string => /^\{"effect-raft\/state":\d+,"value":(.*)\}$/s.exec(state)?.[1] ?? state
+const plain = (state: string): string =>
+  /^\{"effect-raft\/state":\d+,"(?:\\.|[^"\\])*":(.*)\}$/s.exec(state)?.[1] ?? state
 
 /** Returns the part of a long state around its first difference from another state. */
 const excerpt = (state: string, other: string): string => {

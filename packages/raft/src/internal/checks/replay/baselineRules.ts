@@ -7,7 +7,7 @@
  */
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import { formOf, type Migrations, type ServiceHashes } from "../../machine/replayTrace.ts"
-import { isNewer } from "./checkpoint.ts"
+import type { LoadFailure } from "./checkpoint.ts"
 import * as Handlers from "./editedHandlers.ts"
 import * as Migrated from "./migrationRules.ts"
 import * as Advice from "./replayAdvice.ts"
@@ -68,13 +68,13 @@ export const onLoaded = (draft: Draft, loaded: ServiceHashes, migrations: Migrat
   }
 }
 
-export const onLoadFailed = (draft: Draft, failure: string): void => {
+export const onLoadFailed = (draft: Draft, failure: LoadFailure): void => {
   const stage = endStage(draft)
   if (stage?._tag === "LoadingCheckpoint") {
     const { baseline, replayed } = stage
     const mayBlock = draft.facts.skipped === undefined && !accepts(draft.state, baseline.index)
     if (mayBlock && blockIfUnmigrated(draft, compare(baseline, replayed).reshaped, baseline.index, failure)) return
-    judge(draft, baseline, replayed, failure)
+    judge(draft, baseline, replayed, failure.reason)
   }
   if (stage?._tag === "LoadingReference") {
     const { index, services } = stage.reference
@@ -164,13 +164,18 @@ const judgeReference = (draft: Draft, { index }: Reference, loaded: ServiceHashe
 
 /**
  * Without a readable checkpoint, a member continues only if the handlers of these services are unchanged. A sole
- * member stops, because its checkpoint is the only copy of the state that it has served.
+ * member stops, because its checkpoint is the only copy of the state that it has served. Any member stops for
+ * a changed entry of `migrations`, because the snapshots of the other members would get that entry wrong.
  */
-const blockIfUnmigrated = (draft: Draft, services: Names, index: Index, failure: string): boolean => {
-  if (services.length === 0 || isNewer(failure)) return false
+const blockIfUnmigrated = (draft: Draft, services: Names, index: Index, { conflict, reason }: LoadFailure): boolean => {
+  if (conflict === "ChangedEntry") {
+    draft.block(`${reason}. ${Advice.acceptWith(index)}`)
+    return true
+  }
+  if (services.length === 0 || conflict === "NewerState") return false
   const edited = services.filter((id) => draft.facts.isAlone || Handlers.affects(draft.state.handlers, id))
   if (edited.length === 0) draft.alarm(services, Advice.reshaped(services))
-  else draft.block(Advice.unmigrated(edited, index, failure))
+  else draft.block(Advice.unmigrated(edited, index, reason))
   return edited.length > 0
 }
 

@@ -314,7 +314,9 @@ export class ReplayCheck {
 
   private readonly load = Effect.fnUntraced({ self: this }, function*(checkpoint: Checkpoint.Checkpoint) {
     const { files, typed } = this.options
-    const failure = files === undefined ? "the storage has no files" : yield* Checkpoint.load(files, checkpoint, typed)
+    const failure = files === undefined
+      ? { reason: "the storage has no files" }
+      : yield* Checkpoint.load(files, checkpoint, typed)
     if (failure !== undefined) return { _tag: "LoadFailed", failure } satisfies Event
     return { _tag: "Loaded", migrations: this.trace.takeMigrations(), hashes: yield* this.hash() } satisfies Event
   })

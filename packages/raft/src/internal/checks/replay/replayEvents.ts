@@ -1,7 +1,7 @@
 /** What goes into the replay check's reducer, and what comes out. */
 import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Migrations, ServiceHashes } from "../../machine/replayTrace.ts"
-import type { Checkpoint } from "./checkpoint.ts"
+import type { Checkpoint, LoadFailure } from "./checkpoint.ts"
 import type { Calls } from "./editedHandlers.ts"
 import type { Answer } from "./peerEvidence.ts"
 import type { TermAt } from "./replayRecord.ts"
@@ -64,7 +64,7 @@ export type Event =
   // The results of tasks and saves.
   | { readonly _tag: "Hashed"; readonly hashes: ServiceHashes }
   | { readonly _tag: "Loaded"; readonly hashes: ServiceHashes; readonly migrations: Migrations }
-  | { readonly _tag: "LoadFailed"; readonly failure: string }
+  | { readonly _tag: "LoadFailed"; readonly failure: LoadFailure }
   | { readonly _tag: "Polled"; readonly poll: Poll }
   | {
     readonly _tag: "HoldEnded"

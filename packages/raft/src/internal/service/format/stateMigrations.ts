@@ -2,17 +2,20 @@
  * The versioned snapshot format of a service's state, with migration from older versions.
  *
  * Version 1 of a state is plain JSON. Later versions are wrapped in an object with their version number, because a
- * schema might otherwise accept the JSON of another version and silently drop data.
+ * schema might otherwise accept the JSON of another version and silently drop data. See `stateEnvelope.ts`.
  */
 import * as Arr from "effect/Array"
 import type * as Schema from "effect/Schema"
 import * as Checksum from "../../../shared/Checksum.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { KeptState } from "../../../StateMachine.ts"
+import type { Conflict } from "../../machine/migrationConflict.ts"
+import { codeOf, findImpureCall } from "../../primitives/sourceText.ts"
 import { lineOf } from "../../reporting/defects.ts"
 import * as StateHash from "../../state/hash/stateHash.ts"
 import * as LostFields from "../../state/legacy/lostFields.ts"
 import * as Chain from "../../state/migration/chain.ts"
+import * as EntryNames from "../../state/migration/entryNames.ts"
 import * as RunSteps from "../../state/migration/runSteps.ts"
 import { describe, stepsOf } from "../../state/migration/step.ts"
 import type { Rule } from "../../state/normalize/stateRule.ts"
@@ -24,6 +27,7 @@ import * as StreamingDecoder from "../../state/snapshot/streamingDecoder.ts"
 import * as StreamingEncoder from "../../state/snapshot/streamingEncoder.ts"
 import { Unsupported } from "../../state/snapshot/unsupported.ts"
 import type { Codecs } from "./codecs.ts"
+import * as Envelope from "./stateEnvelope.ts"
 import { type Migration, readEarlier } from "./wholeMigration.ts"
 
 interface KeptServices extends KeptState {
@@ -47,9 +51,7 @@ export interface StateCodec<S = unknown> {
   readonly read: (source: JsonScanner, conversion?: Conversion) => Reading<S>
 }
 
-const opening = `{"effect-raft/state":`
-
-/** The bytes after the opening bracket in the envelopes of this module and of `nodeSnapshots.ts`. */
+/** The bytes after the opening bracket in the envelopes of `stateEnvelope.ts` and of `nodeSnapshots.ts`. */
 const reserved = Text.encode(`"effect-raft/`)
 
 /**
@@ -71,8 +73,28 @@ interface Service {
   readonly codecs: Pick<Codecs, "failedChecks" | "hashState" | "planFor" | "stateAst" | "stateFingerprint">
 }
 
-/** A snapshot has a state version that this node does not know yet. */
-export class NewerState extends Unsupported {}
+/** A stored state has been through other entries of `migrations` than the first ones that this node lists. */
+export class OtherMigrations extends Unsupported {
+  readonly conflict: Conflict
+
+  constructor(conflict: Conflict, message: string) {
+    super(message)
+    this.conflict = conflict
+  }
+}
+
+const checkHeader = ({ names, version }: Envelope.Header, listed: ReadonlyArray<string>): void => {
+  const newest = listed.length + 1
+  if (listed[version - 1] === undefined && version !== newest) {
+    throw new OtherMigrations(
+      "NewerState",
+      `it has state version ${version}, but this node supports up to ${newest}. Start the node with a newer version, ` +
+        "or restore the entries that were deleted from `migrations`"
+    )
+  }
+  const change = EntryNames.findChange(names, listed)
+  if (change !== undefined) throw new OtherMigrations("ChangedEntry", change)
+}
 
 /** The initial state and its schema. They supply the fields that a snapshot predates. */
 interface Initial {
@@ -103,13 +125,28 @@ const readerOf = (service: Service, earlier: ReadonlyArray<Migration>, initial: 
   return readFrom
 }
 
-/** Names the entries that run for a stored version. A `migrateFrom` returns the current state, so it is the last. */
-const describeFrom = (id: string, earlier: ReadonlyArray<Migration>, version: number): string => {
+/** The calls that run for a stored version. A `migrateFrom` returns the current state, so it is the last. */
+const callsFrom = (earlier: ReadonlyArray<Migration>, version: number) => {
   const [chained, rest] = Arr.span(earlier.slice(version - 1), (entry) => stepsOf(entry) !== undefined)
-  const names = [...chained, ...rest.slice(0, 1)].flatMap((entry) =>
-    stepsOf(entry)?.map(describe) ?? "Replicated.migrateFrom"
+  return [...chained, ...rest.slice(0, 1)].flatMap((entry) =>
+    stepsOf(entry)?.map((step) => ({ call: describe(step), run: "compute" in step ? step.compute : undefined })) ??
+      [{ call: "Replicated.migrateFrom", run: entry.migrate }]
   )
-  return `the migration of ${id} from state version ${version} (${names.join(", ")})`
+}
+
+/** Records what has run. A warning at each start would never end, because a deployed step stays in the list. */
+const report = (id: string, earlier: ReadonlyArray<Migration>, version: number, source: JsonScanner): void => {
+  const calls = callsFrom(earlier, version)
+  const list = calls.map(({ call }) => call).join(", ")
+  source.migrated.set(id, `the migration of ${id} from state version ${version} (${list})`)
+  for (const { call, run } of calls) {
+    const impure = findImpureCall(codeOf(run))
+    if (impure === undefined) continue
+    source.warnings.push(
+      `${call} of ${id} calls ${impure}, so its result can differ between nodes, and at each restart until the next ` +
+        "snapshot. Derive the value from the row, or set a constant and backfill the rows with a command"
+    )
+  }
 }
 
 /** `earlier` has one entry per older version, oldest first. */
@@ -117,22 +154,18 @@ export const make = (service: Service, earlier: ReadonlyArray<Migration>, initia
   const { codecs, id } = service
   const { planFor, stateFingerprint } = codecs
   const newest = earlier.length + 1
+  const names = earlier.map(EntryNames.nameOf)
   const chunks = (state: unknown, plan: ChunkPlan.Plan) =>
     newest === 1
       ? withoutEnvelope(StreamingEncoder.make(plan)(state))
-      : StreamingEncoder.make(plan, `${opening}${newest},"value":`, "}")(state)
+      : StreamingEncoder.make(plan, Envelope.headerOf(names), "}")(state)
   const readFrom = readerOf(service, earlier, initial)
   function* read(source: JsonScanner, conversion: Conversion = "unchecked"): Reading<unknown> {
-    const isWrapped = yield* source.startsWith(opening)
-    const version = isWrapped ? yield* readVersion(source) : 1
-    if (earlier[version - 1] === undefined && version !== newest) {
-      throw new NewerState(
-        `it has state version ${version}, but this node supports up to ${newest}. Start the node with a newer version, ` +
-          "or restore the entries that were deleted from `migrations`"
-      )
-    }
-    const state = yield* readFrom(version, source, conversion)
-    if (version !== newest) source.migrated.set(id, describeFrom(id, earlier, version))
+    const isWrapped = yield* source.startsWith(Envelope.opening)
+    const header = isWrapped ? yield* Envelope.readHeader(source) : { version: 1, names: [] }
+    checkHeader(header, names)
+    const state = yield* readFrom(header.version, source, conversion)
+    if (header.version !== newest) report(id, earlier, header.version, source)
     if (isWrapped) yield* source.expect("}")
     return state
   }
@@ -175,15 +208,4 @@ export function* roundTrip<S>(chunks: Iterable<Uint8Array>, read: StateCodec<S>[
     if (step.value === "more") source.push(input.next().value)
     yield pause
   }
-}
-
-function* readVersion(source: JsonScanner): Reading<number> {
-  yield* source.expect("{")
-  yield* source.value()
-  yield* source.expect(":")
-  const version: unknown = JSON.parse(yield* source.value())
-  yield* source.expect(",")
-  yield* source.value()
-  yield* source.expect(":")
-  return Number(version)
 }

@@ -8,7 +8,7 @@ import { explainMismatch } from "../../state/migration/suggestedSteps.ts"
 import type { JsonScanner, Reading } from "../../state/snapshot/jsonScanner.ts"
 import { Unsupported } from "../../state/snapshot/unsupported.ts"
 import { type HostedService, type HostedServices, isOwner, isSingle, ownerOf } from "../definition/multiService.ts"
-import { NewerState, type StateCodec } from "../format/stateMigrations.ts"
+import { OtherMigrations, type StateCodec } from "../format/stateMigrations.ts"
 import { readingOf } from "../restore/restoreState.ts"
 import { stabilize, type Steps } from "../restore/stabilize.ts"
 import { isInitial, type ServiceState } from "./slot.ts"
@@ -41,7 +41,7 @@ function* withOrderHint({ described: { id } }: HostedService, reading: Reading<u
   try {
     return yield* reading
   } catch (cause) {
-    if (isExhaustion(cause) || cause instanceof NewerState || cause instanceof StepFailed) throw cause
+    if (isExhaustion(cause) || cause instanceof OtherMigrations || cause instanceof StepFailed) throw cause
     const hint = `If ${id} was not always the first typed service, restore the original order in Replicated.node`
     const message = cause instanceof Unsupported
       ? `${cause.message}. ${hint}`

@@ -4,6 +4,7 @@ import * as Stream from "effect/Stream"
 import { SnapshotCapabilities } from "../../../shared/SnapshotCapabilities.ts"
 import * as SnapshotSections from "../../../shared/SnapshotSections.ts"
 import { SnapshotUnsupported } from "../../../StateMachine.ts"
+import { MigrationConflict } from "../../machine/migrationConflict.ts"
 import { isExhaustion } from "../../primitives/resourceErrors.ts"
 import { lineOf } from "../../reporting/defects.ts"
 import { explainMismatch } from "../../state/migration/suggestedSteps.ts"
@@ -13,7 +14,7 @@ import type { Conversion } from "../../state/snapshot/partCodec.ts"
 import { unknownAt } from "../../state/snapshot/schemaMismatch.ts"
 import { Unsupported } from "../../state/snapshot/unsupported.ts"
 import { IndexError } from "../../table/tableIndex.ts"
-import type { StateCodec } from "../format/stateMigrations.ts"
+import { OtherMigrations, type StateCodec } from "../format/stateMigrations.ts"
 
 /** Dies with `SnapshotUnsupported` if the snapshot is incompatible with the service `id`. */
 export const restoreFrom = <S, E>(
@@ -74,7 +75,10 @@ const unsupported = (id: string, defect: unknown): SnapshotUnsupported => {
     return new SnapshotUnsupported({ detail: `${id}: for a row of the snapshot, ${defect.message}. ${advice}` })
   }
   if (defect instanceof Unsupported) {
-    return new SnapshotUnsupported({ detail: `${id}: the snapshot is incompatible with this version: ${reason}` })
+    const detail = `${id}: the snapshot is incompatible with this version: ${reason}`
+    return defect instanceof OtherMigrations
+      ? new MigrationConflict(defect.conflict, detail)
+      : new SnapshotUnsupported({ detail })
   }
   return new SnapshotUnsupported({ detail: `${id}: ${explainMismatch(defect)}` })
 }
@@ -105,6 +109,7 @@ const readChunks = Effect.fnUntraced(
     if (source.loss !== undefined) {
       yield* Effect.logWarning(`${id}: content of the snapshot was dropped: ${source.loss}`)
     }
+    for (const warning of source.warnings) yield* Effect.logWarning(warning)
     return last.value
   }
 )

@@ -19,3 +19,27 @@ export const nameOf = (entry: Entry): string => {
 /** The default name of `Migration.all`, which keeps the names that its parts were given. */
 export const join = (entries: ReadonlyArray<Entry>): string =>
   entries.map(nameOf).filter((name) => name !== unnamed).join(", ")
+
+const sorted = (names: ReadonlyArray<string>): string => JSON.stringify(names.toSorted())
+
+/** Explains why the listed entries would repeat or skip a step for a state that has been through the stored ones. */
+export const findChange = (stored: ReadonlyArray<string>, listed: ReadonlyArray<string>): string | undefined => {
+  const [done, pending] = [listed.slice(0, stored.length), listed.slice(stored.length)]
+  // A member that has once run the same entries in a wrong order must accept the corrected list.
+  if (sorted(stored) === sorted(done)) return undefined
+  // Steps may replace a `migrateFrom`, and that deploy may be rolled back. But they must not then run again.
+  const at = stored.findIndex((name, i) =>
+    name !== unnamed && name !== done[i] && (done[i] !== unnamed || pending.includes(name))
+  )
+  const name = stored[at]
+  if (name === undefined) return undefined
+  const was = JSON.stringify(name)
+  const start = `it has been through ${was} as entry ${at + 1} of \`migrations\``
+  const movedTo = listed.findIndex((each, i) => each === name && stored[i] !== name)
+  return movedTo >= 0
+    ? `${start}, but that is now entry ${movedTo + 1}. No data has changed. Move it back, and put new entries last`
+    : `${start}, but that entry is now ${
+      JSON.stringify(done[at])
+    }. No data has changed. Restore the entry, and append ` +
+      `a new one. If both have the same result, keep the stored name with Migration.all([…], { name: ${was} })`
+}

@@ -28,6 +28,8 @@ export class JsonScanner {
   loss: string | undefined
   /** The services whose stored state had an older version, and a description of the migration of each. */
   readonly migrated = new Map<string, string>()
+  /** Warnings about the migrations that have run. */
+  readonly warnings: Array<string> = []
   /** The first unknown field that the decoder dropped. */
   unknownField: string | undefined
   private bytes = new Uint8Array(0)

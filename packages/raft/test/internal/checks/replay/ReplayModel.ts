@@ -99,7 +99,7 @@ const applierMoves = (scenario: Scenario, world: World): ReadonlyArray<Move> => 
     return [[{ _tag: "Hashed", hashes: hashesOf(scenario, wrongSince) }, change]]
   }
   if (ownTask?._tag === "Load") {
-    if (scenario.file === "damaged") return [[{ _tag: "LoadFailed", failure: "it is damaged" }, done]]
+    if (scenario.file === "damaged") return [[{ _tag: "LoadFailed", failure: { reason: "it is damaged" } }, done]]
     const hashes = hashesOf(scenario, never)
     const loaded: Event = { _tag: "Loaded", hashes, migrations: scenario.schema === "same" ? {} : migrations }
     return [[loaded, { ...done, ...proven(world), wrongSince: never }]]

@@ -70,7 +70,7 @@ describe.each(Object.entries(places))("in %s, the printed entry", (_, [schemaOf,
         const [state, stored, value] = [Struct({ at: schemaOf(fields) }), { at: jsonOf(before) }, { at: jsonOf(after) }]
         const line = lineIn(yield* restore(state, value, stored))
         const restored = yield* restore(state, value, stored, [paste(line)])
-        assert.strictEqual(restored, JSON.stringify({ "effect-raft/state": 2, value }), line)
+        assert.strictEqual(JSON.stringify(Object.values(JSON.parse(restored))), JSON.stringify([2, value]), line)
       }))
   }
 })
