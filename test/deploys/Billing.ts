@@ -104,14 +104,16 @@ export const listOf = ({ list = ["Billing", "Other"] }: Release) => list
 
 export const idOf = (name: string, { id }: Release): string => name === "Billing" && id || `app/${name}`
 
-export const nodeOf = (release: Release, hasSql: boolean, options: Raft.Options) => {
-  const layers = listOf(release).map((name) =>
+export const layersOf = (release: Release) =>
+  listOf(release).map((name) =>
     name === "-Other"
       ? Replicated.retired("app/Other")
       : name === "Billing" && release.ledger
       ? Ledger.layers[release.ledger]
       : serviceOf(idOf(name, release), name === "Billing" ? release : {}).layer
   )
-  const all = [...layers, ...hasSql ? [Sql.service()] : []]
+
+export const nodeOf = (release: Release, hasSql: boolean, options: Raft.Options) => {
+  const all = [...layersOf(release), ...hasSql ? [Sql.service()] : []]
   return Layer.fresh(RaftNode.layerSimulated(all as never as [ReturnType<typeof Sql.service>])(options))
 }

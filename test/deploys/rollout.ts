@@ -1,4 +1,4 @@
-/** Rolls an edit forward and back on a simulated cluster, under load behind a readiness-checking balancer. */
+/** Rehearses an edit, and rolls it forward and back on a simulated cluster, under load behind a balancer. */
 import { RaftNode } from "@effect-raft/node"
 import { History, Linearizability, TestCluster } from "@effect-raft/testing"
 import { assert } from "@effect/vitest"
@@ -6,7 +6,8 @@ import { Cause, Effect, Exit, Fiber, Layer, Logger, Random } from "effect"
 import { Raft } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { HashDelay } from "../../packages/raft/src/internal/checks/divergence/hashState.ts"
-import { idOf, listOf, nodeOf, type Release, serviceOf } from "./Billing.ts"
+import { idOf, layersOf, listOf, nodeOf, type Release, serviceOf } from "./Billing.ts"
+import { Disks } from "./Disks.ts"
 import type { Edit } from "./edits.ts"
 
 export interface Options {
@@ -63,6 +64,7 @@ class Deployment {
   readonly failures: Array<string> = []
   readonly serving = new Set<string>()
   readonly history = Effect.runSync(History.make<Action, string>())
+  readonly disks = new Disks()
   readonly options: Options
   cluster!: TestCluster.ScenarioCluster<SqlClient.SqlClient>
   isIdle = false
@@ -96,6 +98,7 @@ class Deployment {
       ? Effect.flatMap(Random.nextIntBetween(hashMillis / 10, hashMillis), Effect.sleep)
       : Effect.void
     return Layer.provide(node ?? RaftNode.layerMemory([]) as never, [
+      this.disks.layer(options.id),
       Layer.succeed(HashDelay, delay),
       Logger.layer([Logger.make(({ logLevel, message }) => {
         if (logLevel !== "Info") this.logs.push(`${options.id}: ${message}`)
@@ -149,6 +152,14 @@ class Deployment {
     if (this.releases[id]!.dates !== undefined) return
     assert.isAtLeast(time, this.#time - tolerance)
     this.#time = time
+  })
+
+  /** A rehearsal reports a problem exactly if the release stops a member, and none for the running release. */
+  readonly assertRehearsal = Effect.fnUntraced({ self: this }, function*(release: Release, stops: boolean) {
+    const rehearse = (next: Release) => this.disks.rehearse("n1", layersOf(this.releases["n1"]!), layersOf(next))
+    assert.deepStrictEqual((yield* rehearse(this.releases["n1"]!)).problems, [])
+    const { problems } = yield* rehearse(release)
+    assert.strictEqual(problems.length > 0, stops, JSON.stringify(problems))
   })
 
   /** Adds two members with the release of n1. */
@@ -234,6 +245,7 @@ export const rollOut = ({ after, before = {}, deploysAlone, isBusy, stops, stops
     const stopsHere = deploysAlone && options.nodes === 1 ? undefined : stops
     yield* Effect.sleep(3000)
     if (options.grows && stopsHere === undefined) yield* Effect.andThen(deployment.snapshot("n1"), Effect.sleep(1000))
+    if (!options.hasFaults && !options.grows) yield* deployment.assertRehearsal(after, stops !== undefined)
     deployment.isIdle = options.isIdle === true
     yield* deployment.deploy(after, stopsHere)
     deployment.isIdle = false

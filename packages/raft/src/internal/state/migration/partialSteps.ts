@@ -52,7 +52,9 @@ function* inside(start: Place, at: Path.Path, replaced: ReadonlySet<string>): It
   }
 }
 
-/** Searches at each struct on the path for another occurrence of that struct, from which the rest of the path leads on. */
+/**
+ * Searches at each struct on the path for another occurrence of that struct, from which the rest of the path leads on.
+ */
 const findMiss = (
   { name }: FieldStep,
   { parent, root }: NonNullable<Chain.Link["target"]>,
