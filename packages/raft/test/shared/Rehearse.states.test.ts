@@ -261,3 +261,28 @@ describe("a migration that computes a field", () => {
       assert.deepStrictEqual(found(report), ["RestoreFails 1"])
     }))
 })
+
+describe("a step on a tree", () => {
+  interface Part {
+    readonly price: number
+    readonly parts: ReadonlyArray<Part>
+  }
+  const Part: Schema.Codec<Part> = Struct({ price: Int, parts: Schema.Array(Schema.suspend(() => Part)) })
+  const release = (...migrations: Array<Migration.Migration>) =>
+    service(Struct({ root: Part }), { root: { price: 0, parts: [] } }, { migrations })
+  const inCents = ({ parts, price }: Part): Part => ({ price: price * 100, parts: parts.map(inCents) })
+  const top = Migration.set("root.price", Int, { row: { price: Int } }, ({ price }) => price * 100)
+  const whole = Migration.set("root", Part, { row: { root: Part } }, ({ root }) => inCents(root))
+
+  it.effect("is reported if it converts only the top, and the advice leads to the fix", () =>
+    Effect.gen(function*() {
+      const report = yield* rehearse(release(), release(top), [enable()])
+      assert.deepStrictEqual(found(report), ["PartialStep 1"])
+      assert.strictEqual(report.problems[0]?.example, "root.parts.price stays as it is")
+      assert.include(report.problems[0]?.advice, "a `set` of \"root\"")
+      assert.deepStrictEqual(found(yield* rehearse(release(), release(whole), [enable()])), [])
+    }))
+
+  it.effect("is not reported once it is deployed, because it can no longer be edited", () =>
+    Effect.map(rehearse(release(top), release(top), [enable()]), (report) => assert.deepStrictEqual(found(report), [])))
+})

@@ -28,7 +28,8 @@ export type Flaw =
       ServiceRemoved: Empty
       NodeStops: Empty
       EntryChanged: { readonly entry: number }
-      PartialStep: { readonly step: string }
+      /** `around` is the field that contains the whole tree or the pairs. It is empty for the whole state. */
+      PartialStep: { readonly step: string; readonly around: string }
       /** The new release cannot read a state that the deployed release has built. */
       Unreadable: Empty
       /** The new release cannot read the stored snapshot. */

@@ -103,7 +103,10 @@ const adviceFor = (flaw: Flaw, facts: ReadonlyArray<Fact>): string => {
     case "Unrestored":
       return "Add or correct the entry of `migrations`, or restore the state schema"
     case "PartialStep":
-      return "`set` the field around these values, and convert all of them there"
+      return `Replace the step with ${
+        flaw.around === "" ? "a `Migration.convert`" : `a \`set\` of "${flaw.around}"`
+      } ` +
+        "that converts all of these values"
     case "IndexThrows":
       return "Correct the index function, so that it accepts every stored row. It may return undefined to omit a row"
     case "InvalidRows":
