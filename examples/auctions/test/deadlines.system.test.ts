@@ -43,6 +43,8 @@ it.live.skipIf(!Readme.hasTools)(
       const lateBid = api.placeBid({ headers: Client.newKey(), params, payload: { bidder: seller, amount: 5 } })
       assert.strictEqual((yield* Effect.flip(lateBid))._tag, "AuctionClosed")
 
+      const overdue = yield* cli("state example/Auctions listings --index byClosing --limit 1 --json")
+      assert.deepStrictEqual([overdue.includes("\"Bad\""), overdue.includes("A vase")], [true, false])
       yield* cli(`call example/Auctions Repair '${JSON.stringify(bad)}' --write`)
       yield* awaitAlarms("No alarms")
       for (const each of [bad, params]) assert.strictEqual((yield* api.listing({ params: each })).status, "unsold")

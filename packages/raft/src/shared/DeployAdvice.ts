@@ -12,7 +12,7 @@ export interface Edit {
   readonly deployed: number
   /** The highest later version that has run and was rolled back. Its number must not be reused. */
   readonly rolledBack?: number | undefined
-  /** Whether the new payload schema rejects payloads of the deployed one. */
+  /** Whether one version's payload schema rejects a payload of the other. */
   readonly hasNewPayload?: boolean | undefined
 }
 
@@ -21,10 +21,12 @@ export interface Replacement extends Omit<Edit, "rolledBack"> {
   readonly next: number
 }
 
-const listOf = (items: ReadonlyArray<string>): string =>
+/** Joins items as in "a, b and c". */
+export const listOf = (items: ReadonlyArray<string>): string =>
   items.length < 2 ? items.join("") : `${items.slice(0, -1).join(", ")} and ${items.at(-1)}`
 
-const asClause = (sentence: string): string => sentence.charAt(0).toLowerCase() + sentence.slice(1)
+/** Turns a remedy into the end of a longer sentence. */
+export const asClause = (sentence: string): string => sentence.charAt(0).toLowerCase() + sentence.slice(1)
 
 /** The fields that an entry of `previous` needs beside its handler. */
 const fieldsOf = ({ deployed, hasNewPayload, next }: Replacement): ReadonlyArray<string> => [
@@ -32,14 +34,16 @@ const fieldsOf = ({ deployed, hasNewPayload, next }: Replacement): ReadonlyArray
   ...hasNewPayload === true ? ["payload"] : []
 ]
 
+const convertPayload = "`payload` is the deployed schema, converted to the new one with `Schema.decodeTo`"
+
 const asPrevious = (commands: ReadonlyArray<Replacement>): string => {
   const entries = commands.map((command) => {
     const fields = fieldsOf(command)
     return `${command.tag}: ${fields.length === 0 ? "handler" : `{ ${fields.join(", ")}, handler }`}`
   })
   const handlers = commands.length === 1 ? "handler" : "handlers"
-  const payloads = commands.some(({ hasNewPayload }) => hasNewPayload) ? " and payload schema" : ""
-  return `the deployed ${handlers}${payloads} as \`previous: { ${entries.join(", ")} }\` in the options of \`toLayer\``
+  const payloads = commands.some(({ hasNewPayload }) => hasNewPayload) ? `, where ${convertPayload}` : ""
+  return `the deployed ${handlers} as \`previous: { ${entries.join(", ")} }\` in the options of \`toLayer\`${payloads}`
 }
 
 /** For commands whose results have changed without a new version. `edits` must not be empty. */
@@ -49,6 +53,10 @@ export const declareEdits = (edits: ReadonlyArray<Edit>): string => {
   return `Set ${listOf(versions)}, and keep ${asPrevious(commands)}`
 }
 
+/** Follows `declareEdits` in a check that has no log, and therefore cannot find the versions that were rolled back. */
+export const skipRolledBack = "Skip any version that you have rolled back, and then name the deployed one in " +
+  "`previous`, as `{ version, handler }`"
+
 /** For a node, which cannot name the edited commands or their versions. It is short, because alarms are truncated. */
 export const declareAnyEdit = "To edit a command, raise its `version` and keep the old handler, unchanged, as " +
   "`previous`. For `onDue`, use `dueVersion` and `previousDue`"
@@ -57,22 +65,24 @@ export const declareAnyEdit = "To edit a command, raise its `version` and keep t
 export const declareDueEdit = (deployed: number): string =>
   `Set \`dueVersion: ${deployed + 1}\`, and keep the deployed \`due\` and \`onDue\` as \`previousDue\``
 
-/**
- * For a service that no longer has the `due` which its cluster has enabled. `deployed` is the version of that `due`.
- */
+/** For a node whose log needs an earlier version of `due` and `onDue`, which may be older than the deployed one. */
+export const restoreDueVersion = (version: number): string =>
+  `Pass that version as \`previousDue\`, with \`dueVersion: ${version + 1}\``
+
+/** For a service that lacks the `due` which its cluster has enabled in version `deployed`. */
 export const disableDue = (deployed: number): string =>
   "A deployed `due` cannot be removed. To switch it off, pass `due: () => Infinity` and " +
   `\`onDue: (state) => state\`. ${declareDueEdit(deployed)}`
 
 /** For entries of `previous` whose results differ from those of the deployed handlers. */
-export const matchPrevious = (commands: ReadonlyArray<Pick<Edit, "tag" | "deployed">>): string =>
-  `Make ${
-    listOf(
-      commands.map(({ deployed, tag }) =>
-        `the \`previous\` entry of ${tag} behave as the deployed version ${deployed} does`
-      )
-    )
-  }`
+export const matchPrevious = (commands: ReadonlyArray<Omit<Edit, "rolledBack">>): string => {
+  const tasks = commands.map(({ deployed, tag }) =>
+    `the \`previous\` entry of ${tag} behave as the deployed version ${deployed} does`
+  )
+  const retyped = commands.filter(({ hasNewPayload }) => hasNewPayload).map(({ tag }) => tag)
+  const payloads = `. For ${listOf(retyped)}, pass \`{ payload, handler }\`, where ${convertPayload}`
+  return `Make ${listOf(tasks)}${retyped.length === 0 ? "" : payloads}`
+}
 
 /** For a `previousDue` whose results differ from those of the deployed functions. */
 export const matchPreviousDue = "Make `previousDue` behave as the deployed `due` and `onDue` do"
@@ -102,6 +112,9 @@ export const checkStepsFirst = (steps: ReadonlyArray<string>, otherwise: string)
     ? otherwise
     : `First check ${listOf(steps)}, which this deploy adds: a step that loses or changes data also changes the ` +
       `results of unedited handlers. If the migrated state is correct, ${asClause(otherwise)}`
+
+/** What a new entry of `migrations` must do, as a predicate. */
+export const migrationRule = "must give the state that the new handlers compute from the same commands"
 
 /** For a migrated state that differs from the one that the new handlers compute from the same commands. */
 export const alignStepAndHandlers = "Make the migration and the handlers compute the same value. Otherwise migrate " +

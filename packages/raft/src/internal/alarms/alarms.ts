@@ -49,7 +49,7 @@ const isLive = (kind: string): boolean => kind === "deadline"
 const maxPerKind = 16
 
 /** The maximum lengths of an alarm's strings, in characters. */
-const maxLength = { about: 200, message: 500 }
+export const maxLength = { about: 200, message: 500 }
 
 /** The JSON codec of an alarm, for storage and for the operator API. */
 export const Json: Schema.Codec<Alarm, unknown> = Schema.Struct({

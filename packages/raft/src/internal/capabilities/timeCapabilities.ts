@@ -8,6 +8,7 @@
  *
  * All but `ID+due` need feature level 3.
  */
+import * as DeployAdvice from "../../shared/DeployAdvice.ts"
 import { dueCapability } from "./serviceCapabilities.ts"
 
 type Capabilities = ReadonlyArray<string>
@@ -148,6 +149,12 @@ export class TimeCapabilities {
     return this.#uses.every(({ dueVersions, id }) => id !== parsed.id || dueVersions.length > 0)
   }
 
+  /** Returns the remedy if one of the capabilities that this node lacks is a deleted `due`. */
+  remedyFor(lacked: Capabilities): string | undefined {
+    const deleted = this.#uses.map(({ id }) => dueVersionIn(lacked, id)).find((version) => version !== undefined)
+    return deleted === undefined ? undefined : DeployAdvice.disableDue(deleted)
+  }
+
   /** Returns an error message if this node would read stored times as the other kind. */
   conflict(agreed: Capabilities): string | undefined {
     for (const { canConvert, id, kind } of this.#uses) {
@@ -168,7 +175,7 @@ export class TimeCapabilities {
       const isRollback = dueVersions.every((each) => each < version)
       const remedy = isRollback
         ? "Start the node with a version that has it"
-        : `Pass that version as \`previousDue\`, with \`dueVersion: ${version + 1}\``
+        : DeployAdvice.restoreDueVersion(version)
       return { reason: `${id} needs version ${version} of due and onDue. ${remedy}`, isRollback }
     }
     return undefined

@@ -156,7 +156,7 @@ const judgeReference = (draft: Draft, { index }: Reference, loaded: ServiceHashe
   const differing = changedIn(loaded, replayed)
   if (differing.length > 0) {
     const suspects = differing.flatMap((id) => draft.state.migrated?.migrations[id] ?? []).map(Advice.suspectMigration)
-    const advice = [Advice.differs(differing, index), Advice.memberRemedy, ...suspects, Advice.acceptWith(index)]
+    const advice = [Advice.differs(differing, index), ...suspects, Advice.memberRemedy, Advice.acceptWith(index)]
     return draft.block(advice.join(". "))
   }
   draft.set({ handlers: Handlers.match(draft.state.handlers, Object.keys(loaded)), reference: undefined })

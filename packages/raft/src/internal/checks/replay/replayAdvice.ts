@@ -1,22 +1,20 @@
 /** The messages of the replay check. */
 import type { Index } from "../../../engine/data/LogPosition.ts"
+import { declareAnyEdit, migrationRule } from "../../../shared/DeployAdvice.ts"
 
 type Names = ReadonlyArray<string>
-
-const declareEdit = "raise its `version` and keep the old handler, unchanged, as `previous`. " +
-  "For `onDue`, use `dueVersion` and `previousDue`"
 
 export const redeploy = "Start the version that ran before this restart, wait until it is ready, stop it cleanly, " +
   "and deploy again. " +
   "That needs a `shutdownTimeout` above 0 and a storage with `files`. " +
   "If that version uses effect-raft 0.5.0 or older, upgrade the library first, in its own deploy"
-export const memberRemedy = "Start the version that ran before this restart, which loses nothing. " +
-  `To edit a command, ${declareEdit}`
+export const memberRemedy = `Start the version that ran before this restart, which loses nothing. ${declareAnyEdit}`
 
 export const uncheckedSnapshot = "this node has not finished checking its handlers"
 
+/** The loss follows the setting directly, because alarms are truncated. */
 export const acceptWith = (index: Index): string =>
-  `RAFT_ACCEPT_REPLAY=${index} accepts the replay, but a different state changes acknowledged results`
+  `RAFT_ACCEPT_REPLAY=${index} discards the acknowledged results that differ, and accepts the replay`
 
 export const differs = (services: Names, index: Index): string =>
   `replaying the log up to entry ${index} gives ${services.join(", ")} a different state than before the restart`
@@ -40,7 +38,7 @@ export const unusable = (reason: string): string => `The checkpoint is unusable:
 
 export const overruled = (services: Names, index: Index): string =>
   `this version replays ${services.join(", ") || "the log"} differently, so the node keeps the state that it ` +
-  `saved at entry ${index}. To edit a command in a cluster, ${declareEdit}`
+  `saved at entry ${index}. A member of a cluster stops instead. ${declareAnyEdit}`
 
 /** One checksum covers a handler's source and the node's `version`, so it does not show which of them differs. */
 const changed = (names: Names): string =>
@@ -61,9 +59,7 @@ export const waitingAfter = (migrations: Names, members: Names): string =>
   `this node has run ${migrations.join(" and ")}, so it serves nothing until it has caught up and ` +
   `compared its state with ${members.join(" or ") || "the other members"}`
 
-const migrationRule = "must give the state that the new handlers compute from the same commands"
-
-export const suspectMigration = (migration: string): string => `Also check ${migration}, which ${migrationRule}`
+export const suspectMigration = (migration: string): string => `First check ${migration}, which ${migrationRule}`
 
 export const wrongMigration = (migrations: Names, member: string, index: Index): string =>
   `after ${migrations.join(" and ")}, the state at entry ${index} differs from that of ${member}. ` +

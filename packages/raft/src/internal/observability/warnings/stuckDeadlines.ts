@@ -7,7 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Polling from "../../../shared/Polling.ts"
-import type { Alarms } from "../../alarms/alarms.ts"
+import { type Alarms, maxLength } from "../../alarms/alarms.ts"
 import type { DeadlineProblem, ServiceDeadlines } from "../../machine/deadlines.ts"
 
 export interface Options {
@@ -20,13 +20,17 @@ export interface Options {
 /** In milliseconds. The leader retries a stuck deadline every second, so each interval includes a call. */
 const pollInterval = 2000
 
-/** The maximum length of a problem's description, in characters. It leaves space in the alarm for the advice. */
-const maxLength = 240
+/** A description is cut so that the advice fits into the alarm, but it keeps this many characters. */
+const minDescription = 120
 
 const failure = {
   patience: 10_000,
-  advice: "Correct the data with a command, or deploy a fix with a new dueVersion"
+  advice: "Correct the data with a command, or deploy a fix with `dueVersion` and `previousDue`"
 }
+
+/** The alarm quotes no row, because it is shown to readers who may not read the state. */
+const findRow = (id: string): string =>
+  `In a Table, \`effect-raft state ${id} FIELD --index NAME\` lists the overdue rows first, if \`due\` reads that index`
 
 /** How many milliseconds each problem may last, and its remedy. */
 const rules: Record<DeadlineProblem["kind"], typeof failure> = {
@@ -34,7 +38,7 @@ const rules: Record<DeadlineProblem["kind"], typeof failure> = {
   OnDueFails: failure,
   NoProgress: {
     patience: 30_000,
-    advice: "Make `due` skip what `onDue` has handled: in a Table, let the index return undefined for those rows"
+    advice: "Make `due` skip what `onDue` has handled: let the index return undefined for those rows"
   }
 }
 
@@ -74,7 +78,9 @@ class ServiceWatch {
 
   private raise({ description, kind }: DeadlineProblem): Effect.Effect<void> {
     const { id, options: { alarms } } = this
-    const message = `the deadlines of ${id} are stuck: ${description.slice(0, maxLength)}. ${rules[kind].advice}`
+    const [fact, advice] = [`the deadlines of ${id} are stuck: `, `. ${findRow(id)}. ${rules[kind].advice}`]
+    const message = fact +
+      description.slice(0, Math.max(minDescription, maxLength.message - fact.length - advice.length)) + advice
     const wasRaised = alarms.has("deadline", id)
     alarms.raise("deadline", id, message)
     return alarms.has("deadline", id) && !wasRaised ? Effect.logError(message) : Effect.void

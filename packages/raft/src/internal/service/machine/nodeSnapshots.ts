@@ -99,7 +99,7 @@ function* skipState({ retired }: HostedServices, id: unknown, source: JsonScanne
   if (retired.some((each) => each === id)) return void (yield* source.value())
   throw new Unsupported(
     `it contains state of ${id}, and this version does not run that service. ` +
-      `Start the node with a version that does, or that has Replicated.retired("${id}")`
+      `Start the node with a version that does, or discard that state with Replicated.retired("${id}")`
   )
 }
 

@@ -40,7 +40,10 @@ describe("a sole member", () => {
       yield* settle
       const { log, snapshot } = n1.host.disk.recovered
       assert.deepStrictEqual([log.boundary.index, snapshot === undefined], [1, false])
-      assert.match(n1.host.log, /in a cluster, raise its `version` and keep the old handler/)
+      assert.match(
+        n1.host.log,
+        /a cluster stops instead. To edit a command, raise its `version` and keep the old handler/
+      )
       yield* Effect.all([n1.kill, n1.start(original)])
       assert.strictEqual(yield* n1.total, 200)
     })
@@ -102,7 +105,10 @@ describe("a sole member", () => {
   test("stops if an edit changes the commands after the checkpoint, and the remedy works", function*(n1) {
     yield* Effect.all([killWithTail(n1), n1.start(taxed)])
     assert.match(String(yield* n1.total), /app\/Billing a different state.*stop it cleanly/)
-    assert.match(String(yield* n1.total), /shutdownTimeout.*upgrade the library first.*changes acknowledged results/)
+    assert.match(
+      String(yield* n1.total),
+      /shutdownTimeout.*upgrade the library first.*discards the acknowledged results/
+    )
     yield* n1.deploy(taxed)
     assert.isString(yield* n1.total)
     yield* Effect.all([n1.deploy(original), n1.total, n1.deploy(taxed)])
@@ -352,7 +358,7 @@ describe.each([["three members", {}], ["two members and a witness", witness]])("
     assert.match(yield* n1.alarm, /app\/Billing a different state.*before this restart, which loses nothing/)
     assert.include(yield* n1.alarm, "raise its `version` and keep the old handler, unchanged, as `previous`")
     assert.include(yield* n1.alarm, "For `onDue`, use `dueVersion` and `previousDue`")
-    assert.match(yield* n1.alarm, /changes acknowledged results$/)
+    assert.match(yield* n1.alarm, /discards the acknowledged results that differ, and accepts the replay$/)
     yield* n1.deploy(original)
     assert.deepStrictEqual([yield* n1.total, yield* n1.alarm], [200, ""])
   })

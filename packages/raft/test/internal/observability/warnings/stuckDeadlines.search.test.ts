@@ -55,6 +55,7 @@ for (const [problem, release] of Object.entries(bugs)) {
     yield* Effect.sleep(30_000)
     for (const node of all) {
       assert.include(yield* alarmsOf(node), `deadline: the deadlines of app/Auctions are stuck: ${problem}`)
+      assert.include(yield* alarmsOf(node), "`effect-raft state app/Auctions FIELD --index NAME`")
       assert.closeTo(yield* gaugeOf(node), 34, 2)
     }
     yield* Effect.all([all[2].kill, all[0].stamp, all[2].start(), Effect.sleep(15_000)])
