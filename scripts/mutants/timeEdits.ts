@@ -97,5 +97,21 @@ export const timeEdits: ReadonlyArray<Row> = [
     replace: "false",
     removes: "recomputes a pending deadline when the version of `due` changes",
     test: "packages/raft/test/internal/service/machine/datedServices.test.ts"
+  },
+  {
+    name: "deleted-due-has-no-remedy",
+    file: "raft/serviceList.ts",
+    find: "this.#times.remedyFor(missing)",
+    replace: "this.#times.remedyFor([])",
+    removes: "says how to switch off a `due` that cannot be removed",
+    test: "test/deploys/advice.search.test.ts"
+  },
+  {
+    name: "advice-omits-previous",
+    file: "raft/DeployAdvice.ts",
+    find: ", and keep ${asPrevious(commands)}",
+    replace: "",
+    removes: "names `previous` together with a new `version`",
+    test: "test/deploys/advice.search.test.ts"
   }
 ]

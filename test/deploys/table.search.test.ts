@@ -169,5 +169,5 @@ it.effect("ReleaseTest accepts a new index and its rollback", () =>
 it.effect("ReleaseTest names the command that reads an edited index", () =>
   Effect.gen(function*() {
     const exit = yield* Effect.exit(ReleaseTest.check(first, withEditedIndex))
-    assert.include(String(exit), "edited Take, declare the edit with `version: 2`")
+    assert.include(String(exit), "`version: 2` on Take")
   }))

@@ -115,7 +115,7 @@ it.effect("a given payload gets a fresh value only for a default that it omits",
   Effect.gen(function*() {
     yield* ReleaseTest.check(rows(true), rows(false), { rounds: 1, payloads: { Create: [{}] } })
     const payloads = { Create: [{ id: "a" }] }
-    assert.include(yield* outcomeOf(rows(true), rows(false), { rounds: 1, payloads }), "If you edited Create")
+    assert.include(yield* outcomeOf(rows(true), rows(false), { rounds: 1, payloads }), "`version: 2` on Create")
   }))
 
 it.effect("accepts a migration that removes the last sorted map", () => {

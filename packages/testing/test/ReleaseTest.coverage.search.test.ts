@@ -145,7 +145,7 @@ describe("a command that takes a generated ID", () => {
         // A check that passes runs all of its rounds, so the sample has fewer.
         const options = { requireSuccess: true, ...isComplete ? {} : { rounds: 2 } }
         assert.strictEqual(yield* outcomeOf(shop(naming), shop(naming), options), "passes")
-        assert.include(yield* outcomeOf(shop(naming), shop(naming, "Refund")), "If you edited Refund")
+        assert.include(yield* outcomeOf(shop(naming), shop(naming, "Refund")), "`version: 2` on Refund")
       })
   )
 
@@ -165,7 +165,7 @@ describe("a command that takes a generated ID", () => {
   it.effect("is compared in a later service", () =>
     Effect.map(
       outcomeOf([Locks.layer, shop({})], [Locks.layer, shop({}, "Refund")], { rounds: 1 }),
-      (outcome) => assert.include(outcome, "If you edited app/Orders/Refund")
+      (outcome) => assert.include(outcome, "app/Orders: Set `version: 2` on Refund")
     ))
 
   it.effect("gets the ID in a given payload, and keeps the other fields", () => {
@@ -175,7 +175,7 @@ describe("a command that takes a generated ID", () => {
     const payloads = { Pay: [{ order: "any", pin: "sesame" }] }
     return Effect.map(
       outcomeOf(shop(naming), shop(naming, "Pay"), { payloads, rounds: 1 }),
-      (outcome) => assert.include(outcome, "If you edited Pay")
+      (outcome) => assert.include(outcome, "`version: 2` on Pay")
     )
   })
 })
@@ -201,7 +201,7 @@ it.effect("a command is compared if it needs several values of an earlier payloa
             : Result.fail("no")
       }
     )
-  return Effect.map(outcomeOf(accounts(1), accounts(2)), (outcome) => assert.include(outcome, "If you edited Login"))
+  return Effect.map(outcomeOf(accounts(1), accounts(2)), (outcome) => assert.include(outcome, "`version: 2` on Login"))
 })
 
 it.effect("given payloads do not take values that callers never send from the state", () => {

@@ -39,6 +39,8 @@ const whole = (from: string, to: string) => Replicated.migrateFrom(stateOf(from)
 const convert = (from: string) => Migration.convert(stateOf(from), stateOf("b"), moved(from, "b"))
 const set = (suffix: string) =>
   Migration.set("books.b", Schema.String, { row: { b: Schema.String } }, ({ b }) => b + suffix)
+const note = (text: string | undefined) =>
+  Migration.all([Migration.set("books.x", Schema.optionalKey(Schema.String), {}, () => text), drop])
 const [toB, toC, drop] = [
   Migration.rename("books.a", "b"),
   Migration.rename("books.b", "c"),
@@ -63,6 +65,22 @@ const cases = [
   ["rejects an edited function", [set("!")], [set("?"), toC], changed],
   ["rejects an edited convert", [convert("a")], [convert("z"), toC], changed],
   ["rejects a deleted step", [drop], [toC], changed],
+  [
+    "asks for a name for a second step on one path",
+    [set("")],
+    [set(""), set(""), toC],
+    /^warns: .*Wrap entry 2 in[^\n]*$/
+  ],
+  ["accepts that step with a name", [set("")], [set(""), Migration.all([set("")], { name: "again" }), toC], nothing],
+  ["rejects a renamed entry", [set("!")], [Migration.all([set("!")], { name: "shout" }), toC], changed],
+  ["accepts a step that leaves a key absent", [note(undefined)], [note(undefined), toC], nothing],
+  ["rejects a value in place of an absent key", [note(undefined)], [note("new"), toC], changed],
+  [
+    "blames a new step before the handler",
+    [],
+    [set("!"), toC],
+    /First check Migration\.set.*If the .*`version: 2` on Add/
+  ],
   ["rejects reordered steps", [toB, drop], [drop, toB, toC], changed]
 ] as const
 

@@ -234,7 +234,7 @@ it.effect.each(changes)(
       const upgrade = yield* Effect.exit(ReleaseTest.check(layersOf(before), layersOf(after), { rounds: 1 }))
       if (undeclared.includes(name)) {
         assert.isTrue(Exit.isSuccess(real), String(real))
-        return assert.include(String(upgrade), "declare the edit with `version: 2`")
+        return assert.include(String(upgrade), "`version: 2` on")
       }
       assert.strictEqual(Exit.isSuccess(upgrade), isUpgraded, `${String(upgrade)}, cluster: ${String(real)}`)
       const rollback = yield* Effect.exit(ReleaseTest.rollback(layersOf(before), layersOf(after), { rounds: 1 }))

@@ -202,7 +202,12 @@ describe("several services on a node", () => {
       ["pass if a service is retired", [a, b], [a, Replicated.retired("app/B")], /^passes$/],
       ["fail if a service is missing", [a, b], [a], /Replicated.retired\("app\/B"\)/],
       ["pass if they are reordered", [a, b], [b, a], /^passes$/],
-      ["fail if a reordered service changes its behaviour", [a, b], [counter("app/B", 2), a], /edited app\/B\/Count/],
+      [
+        "fail if a reordered service changes its behaviour",
+        [a, b],
+        [counter("app/B", 2), a],
+        /app\/B: Set .* on Count/
+      ],
       ["fail if a service after the first changes its behaviour", [a, b], [a, counter("app/B", 2)], /app\/B\/Count/]
     ] as const
   )(

@@ -26,14 +26,15 @@ const moving: Options = { ...dated, toDates: (state, toDate) => ({ ...state, sin
 const options = { rounds: 1 }
 
 it.effect.each<[string, Options, Options, string]>([
-  ["an edited onDue", deployed, rule(2), "raise `dueVersion`"],
-  ["an edited due", deployed, rule(1, 31), "raise `dueVersion`"],
-  ["an edited onDue with dates", dated, { ...dated, ...rule(2) }, "raise `dueVersion`"],
-  ["an edit of version 2", declared, { ...declared, ...rule(3, 14) }, "raise `dueVersion`"],
-  ["a wrong previousDue", deployed, { ...declared, previousDue: rule(3) }, "deployed functions as `previousDue`"],
+  ["an edited onDue", deployed, rule(2), "set `dueVersion: 2`"],
+  ["an edited due", deployed, rule(1, 31), "set `dueVersion: 2`"],
+  ["an edited onDue with dates", dated, { ...dated, ...rule(2) }, "set `dueVersion: 2`"],
+  ["an edit of version 2", declared, { ...declared, ...rule(3, 14) }, "set `dueVersion: 3`"],
+  ["a wrong previousDue", deployed, { ...declared, previousDue: rule(3) }, "Make `previousDue` behave"],
   ["a missing previousDue", deployed, { ...declared, previousDue: undefined }, "needs version 1"],
   ["a skipped version", deployed, { ...declared, dueVersion: 3 }, "`dueVersion: 2`"],
   ["a deleted due", declared, {}, "all members support app/Loans+due@2"],
+  ["the remedy for a deleted due", declared, {}, "(state) => state`. Set `dueVersion: 3`"],
   ["a switch to dates", {}, { time: "date" }, "toDates"],
   ["a switch to cluster time", dated, deployed, "cannot return"],
   ["a toDates that throws", deployed, { ...dated, toDates: () => assert.fail("a bug") }, "toDates function"]

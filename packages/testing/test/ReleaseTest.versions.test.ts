@@ -38,19 +38,23 @@ const shop = (
 const options = { rounds: 1 }
 const declared = { version: 2, handler: charge(2, { fee: 2 }) }
 const fixed = { ...declared, version: 3, previous: { version: 1, handler: charge(1) } }
-const [declare, keep] = ["edited Charge, declare the edit with `version: 2`", "`previous` entry of Charge must"]
+const [declare, keep] = [
+  "Set `version: 2` on Charge, and keep the deployed handler as `previous: { Charge: ",
+  "Make the `previous` entry of Charge behave"
+]
 const Tipped = Struct({ ...Euro.fields, tip: Int })
 
 it.effect.each<[string, Edit, string]>([
   ["another state", { handler: charge(2) }, declare],
   ["another reply", { handler: charge(1, { fee: 2 }) }, declare],
-  ["a new required field", { payload: Tipped }, declare],
+  ["a new required field", { payload: Tipped }, `${declare}{ payload, handler }`],
+  ["another state and a new value", { handler: charge(2), payload: Any }, `${declare}{ payload, handler }`],
   ["a new value", { payload: Any }, declare],
   ["a previous handler with another state", { ...declared, previous: charge(2) }, keep],
   ["a previous handler with another reply", { ...declared, previous: charge(1, { fee: 2 }) }, keep],
   ["a previous handler with a new required field", { ...declared, payload: Tipped, previous: charge(1) }, keep],
   ["a previous handler with a new value", { ...declared, payload: Any, previous: charge(1) }, keep],
-  ["a skipped version", { version: 3, previous: charge(1) }, "Pass `{ version: 1, handler }`"],
+  ["a skipped version", { version: 3, previous: charge(1) }, "`previous: { Charge: { version: 1, handler } }`"],
   ["a named version with another state", { version: 3, previous: { version: 1, handler: charge(2) } }, keep]
 ])(
   "reports %s",
@@ -90,7 +94,7 @@ it.effect.each<[string, Edit]>([
 it.effect("reports a previous version that the deployed code no longer has", () =>
   Effect.map(
     Effect.exit(ReleaseTest.check(shop(declared), shop(fixed), options)),
-    (exit) => assert.match(String(exit), /is version 1, but version 2 is deployed.*`{ version: 2, handler }`/)
+    (exit) => assert.match(String(exit), /is version 1, but version 2 is deployed.*{ Charge: handler }/)
   ))
 
 it.effect.each<[string, Edit]>([

@@ -17,6 +17,8 @@ interface Counts {
 export const withPlatformConsole = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Effect.provideService(effect, Console.Console, Console.Console.defaultValue())
 
+export const warn = (message: string): Effect.Effect<void> => withPlatformConsole(Effect.logWarning(message))
+
 export class Coverage {
   private readonly versions: Versions
   /** The groups whose own commands must change the state. */
@@ -66,7 +68,7 @@ export class Coverage {
       report,
       requireSuccess
         ? Effect.die(new Error(adviceOn(missed)))
-        : withPlatformConsole(Effect.logWarning(adviceOn(missed)))
+        : warn(adviceOn(missed))
     )
   }
 }

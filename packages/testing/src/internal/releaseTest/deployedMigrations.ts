@@ -3,13 +3,14 @@
  * snapshot, so disks and backups may still hold any earlier state version.
  */
 import * as Replicated from "effect-raft/Replicated"
+import * as DeployAdvice from "effect-raft/shared/DeployAdvice"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
-import { withPlatformConsole } from "./coverage.ts"
+import { warn } from "./coverage.ts"
 import { Node } from "./machineNode.ts"
 import type { Layers } from "./parts.ts"
 import { running, type Service } from "./serviceLists.ts"
@@ -45,9 +46,6 @@ const changedResult = Effect.fnUntraced(function*({ call, computes }: Step, next
 })
 
 const changedSteps = Effect.fnUntraced(function*(steps: ReadonlyArray<Step>, next: Entry | undefined, seed: number) {
-  const print = (all: ReadonlyArray<Step>) => all.map(({ call }) => call).join(", ") || "empty"
-  const own = next === undefined ? "missing" : next.steps === undefined ? "a `migrateFrom`" : print(next.steps)
-  if (own !== print(steps)) return `it was ${print(steps)}, and is now ${own}`
   for (const [at, step] of steps.entries()) {
     const change = yield* changedResult(step, next?.steps?.[at], seed)
     if (change !== undefined) return change
@@ -78,23 +76,44 @@ const changedRestore = Effect.fnUntraced(function*(before: Service, after: Servi
     : undefined
 })
 
+const entryOf = ({ id }: Service, entry: number): string => `entry ${entry} of the \`migrations\` of ${id}`
+
+const rejectChange = (service: Service, entry: number, change: string): Effect.Effect<never> =>
+  Effect.die(
+    new Error(`${entryOf(service, entry)} is deployed, but has changed: ${change}. ${DeployAdvice.restoreMigration}`)
+  )
+
+/** A shared name does no harm until the entries are swapped, so it is only a warning. */
+const compareLists = Effect.fnUntraced(function*(before: Service, after: Service) {
+  const { compareEntries } = Replicated.describe([after.layer])
+  for (const finding of compareEntries?.(before.migrations ?? [], after.migrations ?? []) ?? []) {
+    if (finding._tag === "Changed") return yield* rejectChange(before, finding.entry, finding.change)
+    const { earlier, entry, name } = finding
+    yield* warn(
+      `${entryOf(after, entry)} shares the stored name ${JSON.stringify(name)} with entry ${earlier}. ` +
+        `${DeployAdvice.nameMigration(entry)}`
+    )
+  }
+})
+
 const checkService = Effect.fnUntraced(function*(before: Service, after: Service, seed: number) {
+  yield* compareLists(before, after)
   for (const [at, { schema, steps }] of (before.migrations ?? []).entries()) {
-    const entry = `entry ${at + 1} of the \`migrations\` of ${before.id}`
     if (steps !== undefined) {
       const change = yield* changedSteps(steps, after.migrations?.[at], seed)
       if (change === undefined) continue
-      const advice = "Disks and backups may still need the deployed entry. Restore it, and append a new step"
-      return yield* Effect.die(new Error(`${entry} is deployed, but has changed: ${change}. ${advice}`))
+      return yield* rejectChange(before, at + 1, change)
     }
     for (const value of yield* samplesOf(schema, seed)) {
       const state = JSON.stringify(at === 0 ? value : { "effect-raft/state": at + 1, value })
       const change = yield* changedRestore(before, after, state)
       if (change === undefined) continue
-      yield* withPlatformConsole(Effect.logWarning(
-        `${entry} migrates state version ${at + 1}, but ${change}. Unless no disk or backup holds such a state, ` +
+      yield* warn(
+        `${entryOf(before, at + 1)} migrates state version ${
+          at + 1
+        }, but ${change}. Unless no disk or backup holds such a state, ` +
           "give the entry its deployed schema, and make its function return the current state"
-      ))
+      )
       break
     }
   }

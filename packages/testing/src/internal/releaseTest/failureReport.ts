@@ -1,9 +1,10 @@
 /** Formats the failure message of an upgrade test. */
-import type { Description } from "effect-raft/Replicated"
+import * as DeployAdvice from "effect-raft/shared/DeployAdvice"
 import * as Duration from "effect/Duration"
-import { remedyFor } from "./commandVersions.ts"
 import type { Step } from "./randomCommands.ts"
+import { newStepsOf, pairsOf } from "./remedies.ts"
 import type { Found } from "./shrink.ts"
+import type { Failure, Versions } from "./upgrade.ts"
 
 /** Strips the snapshot envelope from a state. */
 const plain = (state: string): string =>
@@ -28,32 +29,41 @@ const commandOf = ({ json, name, delay }: Step): string => {
 const after = (steps: ReadonlyArray<Step>): string =>
   steps.length === 0 ? "before the first command" : `after\n\n${steps.map(commandOf).join("\n")}\n`
 
-const causes = {
-  Upgraded: [
-    "a node that always ran the new version has the state",
-    "and a node upgraded at that point has",
-    "The initial state must not change, and `migrations` must produce the same state as the handlers. If you edited " +
-    "`due` or `onDue`, raise `dueVersion` by one, and pass the deployed functions as `previousDue`."
-  ],
-  Replied: ["the new version replies with", "and the deployed version with", "A reply may only gain fields."],
+const labels = {
+  Upgraded: ["a node that always ran the new version has the state", "and a node upgraded at that point has"],
+  Replied: ["the new version replies with", "and the deployed version with"],
   Alike: [
     "one node on the new version has the state",
-    "and another, which had the same state before the last command, has",
-    "A handler depends on randomness, the time, or data that is not in the snapshot. Pass that value in the payload."
+    "and another, which had the same state before the last command, has"
   ]
 } as const
 
-export const formatFailure = ({ failure, steps }: Found, next: Description): string => {
-  const remedy = failure.command === undefined || failure._tag === "Alike" ? [] : [remedyFor(next, failure.command)]
-  if (failure._tag === "Stuck") {
-    return [`a node on the new version stops applying ${after(steps)}`, failure.why, ...remedy].join("\n")
-  }
+/** Shows the commands, and the difference that they lead to. */
+export const formatFailure = ({ failure, steps }: Found): string => {
+  if (failure._tag === "Stuck") return `a node on the new version stops applying ${after(steps)}\n${failure.why}`
   const [one, other] = [plain(failure.states[0]), plain(failure.states[1])]
-  const [first, second, advice] = causes[failure._tag]
+  const [first, second] = labels[failure._tag]
   return [
     `nodes would ${failure._tag === "Replied" ? "reply differently" : "diverge"} ${after(steps)}`,
     `${first}\n\n  ${excerpt(one, other)}\n\n${second}\n\n  ${excerpt(other, one)}\n`,
-    ...remedy,
-    advice
+    ...failure._tag === "Replied" ? ["A reply may only gain fields."] : []
   ].join("\n")
 }
+
+const adviceOn = ({ _tag }: Failure, versions: Versions): ReadonlyArray<string> => {
+  if (_tag === "Alike") {
+    return [
+      "A handler depends on randomness, the time, or data that is not in the snapshot. Pass that value in the payload."
+    ]
+  }
+  if (_tag !== "Upgraded") return []
+  const added = pairsOf(versions).flatMap(([old, own]) => newStepsOf(old, own))
+  return [
+    ...added.length === 0 ? [] : [`Check ${DeployAdvice.listOf(added)}. A step ${DeployAdvice.migrationRule}.`],
+    `${DeployAdvice.restoreInitialState}.`
+  ]
+}
+
+/** Formats a failure that declaring an edit would not fix. */
+export const formatUnexplained = (found: Found, versions: Versions): string =>
+  [formatFailure(found), ...adviceOn(found.failure, versions)].join("\n")

@@ -10,7 +10,6 @@ import { schemasIn } from "effect-raft/shared/JsonCodec"
 import { CommandUnsupported } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import type * as SchemaAST from "effect/SchemaAST"
-import { remedyFor } from "./commandVersions.ts"
 import { type Payloads, type Step, Writer } from "./randomCommands.ts"
 import type { Versions } from "./upgrade.ts"
 import { type Boundaries, boundariesOf, boundaryValues } from "./values/boundaryValues.ts"
@@ -63,8 +62,8 @@ function* withBoundaries(
 }
 
 /**
- * Generates commands for the version `source`, and describes the first that the version `reader` rejects. Skips
- * rejections for which `isRelevant` returns false.
+ * Generates commands for the version `source`, and describes the first of each name that the version `reader` rejects.
+ * Skips rejections for which `isRelevant` returns false.
  */
 const findRejected = Effect.fnUntraced(function*(
   source: Description,
@@ -74,6 +73,7 @@ const findRejected = Effect.fnUntraced(function*(
 ) {
   const admission = (yield* reader.machine).checkFor?.([])
   const writer = new Writer(source)
+  const found: Array<{ readonly name: string; readonly what: string; readonly advice: string }> = []
   const isAccepted = ({ bytes }: Step) => admission?.obstacle(bytes) === undefined
   for (const [name, { ast }] of Object.entries(source.payloads)) {
     const other = reader.payloads[name]?.ast
@@ -100,18 +100,28 @@ const findRejected = Effect.fnUntraced(function*(
       const obstacle = admission?.obstacle(bytes)
       if (obstacle === undefined || !(yield* isRelevant(bytes))) continue
       const text = JSON.stringify(json)
-      return {
+      found.push({
         name,
         what: `\n\n  ${name} ${text.length > maxShown ? `${text.slice(0, maxShown)}...` : text}\n\n${obstacle.reason}`,
         advice: `list the payloads that callers do send: { payloads: { ${JSON.stringify(name)}: [...] } }`
-      }
+      })
+      break
     }
   }
-  return undefined
+  return found
 })
 
-/** Returns the reason if the new version cannot apply a command that the old version may have logged. */
-export const replayObstacle = Effect.fnUntraced(function*({ after, before }: Versions, options: Options) {
+/** A payload that one version allows and the other rejects. */
+export interface Rejection {
+  /** The command's name in the log. */
+  readonly name: string
+  readonly what: string
+  /** What to do instead of declaring an edit, if the payload never occurs. */
+  readonly alternative: string
+}
+
+/** Finds the commands that the old version may have logged, and that the new version cannot apply. */
+export const replayObstacles = Effect.fnUntraced(function*({ after, before }: Versions, options: Options) {
   const machine = yield* after.machine
   yield* machine.agree?.(machine.abilities?.filter((each) => !each.startsWith("-")) ?? []) ?? Effect.void
   let index = 1
@@ -123,15 +133,18 @@ export const replayObstacle = Effect.fnUntraced(function*({ after, before }: Ver
       ([reply]) => reply instanceof CommandUnsupported
     )
   const found = yield* findRejected(before, after, options, blocks)
-  return found && `a node on the new version stops applying after${found.what}. ${remedyFor(after, found.name)} ` +
-      `If no log contains this payload and no caller sends it, ${found.advice}`
+  return found.map(({ advice, name, what }): Rejection => ({
+    name,
+    what: `a node on the new version stops applying after${what}`,
+    alternative: `If no log contains such a payload of ${name} and no caller sends it, ${advice}`
+  }))
 })
 
 /**
- * Returns the reason if a node on the new version admits a command that a member on the old version cannot apply. That
+ * Finds the commands that a node on the new version admits, and that a member on the old version cannot apply. That
  * member stops at each such command, in an upgrade and in a rollback.
  */
-export const admissionObstacle = Effect.fnUntraced(function*({ after, before }: Versions, options: Options) {
+export const admissionObstacles = Effect.fnUntraced(function*({ after, before }: Versions, options: Options) {
   const check = (yield* after.machine).checkFor?.([{ id: "older", attributes: before.attributes ?? {} }])
   const found = yield* findRejected(
     after,
@@ -139,6 +152,9 @@ export const admissionObstacle = Effect.fnUntraced(function*({ after, before }: 
     options,
     (bytes) => Effect.succeed(check?.obstacle(bytes) === undefined)
   )
-  return found && `a node on the old version stops applying after${found.what}. ${remedyFor(after, found.name)} ` +
-      `If no caller sends this payload while a member runs the old version, ${found.advice}`
+  return found.map(({ advice, name, what }): Rejection => ({
+    name,
+    what: `a node on the old version stops applying after${what}`,
+    alternative: `If no caller sends such a payload of ${name} while a member runs the old version, ${advice}`
+  }))
 })

@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import { type ClusterContext, Node, type Stuck } from "./machineNode.ts"
 import type { Step } from "./randomCommands.ts"
 import * as Replies from "./replies.ts"
-import type { Versions } from "./upgrade.ts"
+import { takesOver, type Versions } from "./upgrade.ts"
 
 export class NodePair extends Node {
   private readonly versions: Versions
@@ -41,7 +41,7 @@ export class NodePair extends Node {
     function*(step: Step | undefined, steps: number, context: ClusterContext, oldReply: unknown) {
       const { newer, versions: { after, before } } = this
       const isRejected = step !== undefined && !Replies.isSuccess(before, oldReply)
-      if (step !== undefined && !Object.hasOwn(after.payloads, step.name)) {
+      if (takesOver(this.versions, step)) {
         if (!isRejected) yield* newer.restore(yield* this.state, steps, context.agreed)
         return true
       }

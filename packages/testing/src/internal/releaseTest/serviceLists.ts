@@ -1,5 +1,6 @@
 /** Matches the typed services of two versions by ID, as a finalized cluster does. */
 import * as Replicated from "effect-raft/Replicated"
+import { listOrRetire } from "effect-raft/shared/DeployAdvice"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { type Layers, typed } from "./parts.ts"
@@ -35,9 +36,7 @@ export const revived = (from: Layers, to: Layers): string | undefined => {
 
 /** Reports a service that `after` drops without retiring it. */
 export const dropped = (before: Layers, after: Layers): string | undefined =>
-  unlisted(before, after).map(({ id }) =>
-    `all members run ${id}, but the new version does not. Keep it, or discard its data with Replicated.retired("${id}")`
-  )[0]
+  unlisted(before, after).map(({ id }) => `all members run ${id}, but the new version does not. ${listOrRetire(id)}`)[0]
 
 /** Reports a new service that stores a state even if no caller uses it. */
 export const selfStarting = Effect.fnUntraced(function*(before: Layers, after: Layers) {

@@ -7,6 +7,7 @@
  * second node's state, as in a cluster.
  */
 import type { Description } from "effect-raft/Replicated"
+import { disableDue } from "effect-raft/shared/DeployAdvice"
 import { isImplied } from "effect-raft/shared/SnapshotCapabilities"
 import * as Effect from "effect/Effect"
 import { Node, type Stuck, timeAfter } from "./machineNode.ts"
@@ -18,7 +19,17 @@ type Capabilities = ReadonlyArray<string>
 export interface Versions {
   readonly before: Description
   readonly after: Description
+  /** The commands, and `onDue`, that are known to differ. */
+  readonly edited?: ReadonlySet<string>
 }
+
+/** Stands for the `due` and `onDue` of all services, in a list of command names. */
+export const onDue = "due and onDue"
+
+/** Whether the new version takes over the deployed result of a command, or of a deadline if there is no command. */
+export const takesOver = ({ after, edited }: Versions, command: Step | undefined, isShared = true): boolean =>
+  (isShared && edited?.has(command?.name ?? onDue) === true) ||
+  (command !== undefined && !Object.hasOwn(after.payloads, command.name))
 
 /** The failure found after applying the first `steps` commands. */
 export type Failure =
@@ -45,6 +56,12 @@ export interface Outcome {
   readonly hasChanged: boolean
 }
 
+/** The remedy for each deleted `due` among the capabilities that the new version lacks. */
+const deletedDueIn = ({ services = [] }: Description, lacked: Capabilities): ReadonlyArray<string> =>
+  services.flatMap(({ dueVersion, id }) =>
+    dueVersion !== undefined && lacked.some((each) => each.startsWith(`${id}+due`)) ? [disableDue(dueVersion)] : []
+  )
+
 /**
  * Returns the cluster's capabilities while it runs both versions, and afterwards. Fails if the new version cannot run
  * with the former.
@@ -61,7 +78,10 @@ export const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Ver
     !own.includes(each) && !own.includes(`-${each}`) && !isImplied(each) && !after.times?.canLack(each)
   )
   const why = lacked.length > 0
-    ? `all members support ${lacked.join(", ")}, but the ${target} version does not`
+    ? [
+      `all members support ${lacked.join(", ")}, but the ${target} version does not`,
+      ...target === "new" ? deletedDueIn(before, lacked) : []
+    ].join(". ")
     : after.times?.conflict(known) ?? after.times?.missingVersion(known)?.reason
   if (why !== undefined) return yield* Effect.fail<Failure>({ _tag: "Stuck", steps: 0, why })
   return { known, next: choose(after, own, known) }
@@ -112,7 +132,7 @@ export const compare = Effect.fnUntraced(
       for (const command of isDue ? [undefined, step] : [step]) {
         const at = isDue && command !== undefined ? { ...context, hasPassed: false } : context
         const oldReply = step.isShared ? yield* older.apply(command, position, at) : undefined
-        const isFetched = command !== undefined && (command.isFetched ?? !Object.hasOwn(after.payloads, command.name))
+        const isFetched = command?.isFetched ?? takesOver(versions, command, step.isShared)
         const advance = (node: Node) =>
           isFetched
             ? Effect.flatMap(older.state, (state) => node.restore(state, position, agreed))
