@@ -11,6 +11,22 @@ export const rehearsals: ReadonlyArray<Row> = [
     test: "packages/raft/test/shared/Rehearse.test.ts"
   },
   {
+    name: "rehearsal-misses-colliding-keys",
+    file: "raft/Table.ts",
+    find: "  if (root.size < rows.length) Collisions.record(schema.ast, rows, root.size)\n",
+    replace: "",
+    removes: "reports the rows that a migration loses to colliding keys",
+    test: "packages/raft/test/shared/Rehearse.data.test.ts"
+  },
+  {
+    name: "rehearsal-hides-lost-rows",
+    file: "raft/rowMatching.ts",
+    find: "  for (const row of lost) yield [row, undefined]\n",
+    replace: "",
+    removes: "counts the rows that a new step discards",
+    test: "packages/raft/test/shared/Rehearse.data.test.ts"
+  },
+  {
     name: "rehearsal-ignores-new-deadlines",
     file: "raft/lockstep.ts",
     find: " || (isComparable && isDue(next))",

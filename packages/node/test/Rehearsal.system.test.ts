@@ -5,7 +5,7 @@ import { Backup, FileStorage } from "@effect-raft/storage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Layer, Logger, Schema } from "effect"
-import { MemoryNetwork, Raft, RaftConfig, Replicated } from "effect-raft"
+import { MemoryNetwork, Migration, Raft, RaftConfig, Replicated } from "effect-raft"
 import * as Rehearse from "effect-raft/shared/Rehearse"
 import { Storage } from "effect-raft/Storage"
 import { SqlClient } from "effect/sql"
@@ -119,6 +119,22 @@ describe("after a fresh snapshot", () => {
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* rehearse(yield* written(6, 2), edited), [3, [3]])
       assert.deepStrictEqual(yield* rehearse(yield* written(100), edited), [7, [7]])
+    }))
+
+  it.live("shows what a new step does to the latest state, with a second pass and on a backup", () =>
+    Effect.gen(function*() {
+      const [directory, backup] = [yield* written(6, 2), join(yield* temporaryDirectory, "backup")]
+      yield* Backup.make({ directory, file: backup })
+      const inCents = Billing.toLayer(
+        0,
+        { Charge: (total) => [total + 500, total / 100 + 5] },
+        { migrations: [Migration.convert(Schema.Int, Schema.Int, (total) => 100 * total)] }
+      )
+      for (const data of [{ directory }, { backup }]) {
+        const report = yield* Rehearsal.run(deployed, inCents, data)
+        assert.deepStrictEqual(outcomeOf(report), [data.backup ? 0 : 3, []])
+        assert.deepStrictEqual(report.steps?.map(({ example }) => example), ["state: 35 becomes 3500"])
+      }
     }))
 
   it.live("allows another initial state, from which no node will start", () =>

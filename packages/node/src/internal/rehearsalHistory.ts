@@ -19,7 +19,7 @@ const withoutCount = (note: string) => note.replace(/^[\d,]+ calls? /, "")
 /** Ignores `history` if only its states have a problem, because that can make equal handlers differ. */
 export const merge = (current: Report, history: Report): Report =>
   history.problems.some((each) => !isOfHandler(each) && lacks(current, each)) ? current : {
-    ...history,
+    ...current,
     problems: [
       ...current.problems.filter((each) => !isOfHandler(each) || lacks(history, each)),
       ...history.problems.filter(isOfHandler)
@@ -31,6 +31,5 @@ export const merge = (current: Report, history: Report): Report =>
       current.unchecked.filter((each) => !isUncalled(each) && !each.startsWith("A snapshot has replaced")),
       (one, other) => withoutCount(one) === withoutCount(other)
     ),
-    rollback: current.rollback.isPossible ? history.rollback : current.rollback,
-    restoreMillis: current.restoreMillis
+    rollback: current.rollback.isPossible ? history.rollback : current.rollback
   }

@@ -21,6 +21,19 @@ it("keeps the notes on the current state, except those that the longer replay ou
   assert.deepStrictEqual(report.unchecked, [skipped, suspect])
 })
 
+it("shows what the steps do to the current state, and not to the older one", () => {
+  const reportOf = (before: number) => ({
+    problems: [],
+    rollback: { isPossible: false },
+    restoreMillis: 0,
+    compared: [],
+    unchecked: [],
+    rows: [{ service: "Shop", path: "state.users", before, after: 0 }],
+    steps: [{ service: "Shop", step: "remove", set: 0, changed: 0, discarded: before, example: "" }]
+  })
+  assert.deepStrictEqual(merge(reportOf(9), reportOf(2)), reportOf(9))
+})
+
 describe("the problems of the two replays", () => {
   const problem = (kind: string, count = 1, service = "Shop") => ({
     kind,

@@ -8,7 +8,11 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 const line = /\S.{0,93}(?= |$)|\S{94}/gu
 const maxParagraphLines = 4
 const maxProblemLines = 20
+const maxRowLines = 8
+const maxStepLines = 12
 const maxUncheckedLines = 8
+/** Leaves room in a paragraph for the counts that follow a name. */
+const maxNameLength = 120
 
 type Lines = ReadonlyArray<string>
 
@@ -18,12 +22,12 @@ const paragraph = (text: string, prefix = ""): Lines => {
   return `${prefix}${kept}${all.length > maxParagraphLines ? "…" : ""}`.split("\n")
 }
 
-/** Keeps the first items that fit, and counts the others. */
-const within = (maxLines: number, items: ReadonlyArray<Lines>): Lines => {
+/** Keeps the first items that fit, and counts the others. `remarkOn` adds what matters about those from an index on. */
+const within = (maxLines: number, items: ReadonlyArray<Lines>, remarkOn = (_first: number) => ""): Lines => {
   const lines: Array<string> = []
   for (const [index, item] of items.entries()) {
     if (lines.length + item.length > maxLines) {
-      return [...lines, `… and ${items.length - index} more. --json lists them.`]
+      return [...lines, `… and ${items.length - index} more${remarkOn(index)}. --json lists them.`]
     }
     lines.push(...item)
   }
@@ -46,16 +50,66 @@ const comparison = (compared: Report["compared"]): string => {
   return `Compared ${FormatUnits.of(total, "call", "calls")}: ${handlers}.`
 }
 
+type Rows = NonNullable<Report["rows"]>
+type Steps = NonNullable<Report["steps"]>
+
+const shorten = (name: string): string => {
+  const text = escaped(oneLine(name))
+  return text.length > maxNameLength ? `${text.slice(0, maxNameLength).toWellFormed()}…` : text
+}
+
+/** Lists the greatest loss first. If the list is cut, its last line adds up the losses that it omits. */
+const lossesFirst = <A>(
+  heading: string,
+  maxLines: number,
+  all: ReadonlyArray<A>,
+  loss: { readonly of: (item: A) => number; readonly text: (total: number) => string },
+  print: (item: A) => Lines
+): Lines => {
+  const sorted = all.toSorted((one, other) => loss.of(other) - loss.of(one))
+  const remarkOn = (first: number) => {
+    const total = Number.sumAll(sorted.slice(first).map(loss.of))
+    return total === 0 ? "" : `, with ${loss.text(total)}`
+  }
+  return all.length === 0 ? [] : [heading, ...within(maxLines, sorted.map(print), remarkOn)]
+}
+
+const dataOf = (rows: Rows, steps: Steps): Lines => {
+  const hasSeveral = new Set([...rows, ...steps].map(({ service }) => service)).size > 1
+  const nameOf = (service: string, name: string) => shorten(hasSeveral ? `${service} ${name}` : name)
+  const rowLines = lossesFirst(
+    "Rows before and after the new steps:",
+    maxRowLines,
+    rows,
+    { of: ({ after, before }) => Math.max(0, before - after), text: (total) => `${total} fewer rows` },
+    ({ after, before, path, service }) => paragraph(`${nameOf(service, path)}: ${before} -> ${after}`, "- ")
+  )
+  const stepLines = lossesFirst(
+    "What the new steps do:",
+    maxStepLines,
+    steps,
+    { of: ({ discarded }) => discarded, text: (total) => `${total} discarded` },
+    ({ changed, discarded, example, service, set, step }) => [
+      ...paragraph(`${nameOf(service, step)}: ${set} set, ${changed} changed, ${discarded} discarded`, "- "),
+      ...example === "" ? [] : paragraph(example, "  ")
+    ]
+  )
+  return rowLines.length + stepLines.length === 0 ? [] : [...rowLines, ...stepLines, ""]
+}
+
 const verdictOn = ({ isPossible, reason }: Report["rollback"]): string => {
   if (!isPossible) return `The deploy does not roll back. ${reason ?? ""}`
   return reason === undefined ? "The deploy rolls back." : `The deploy rolls back ${reason}.`
 }
 
-export const report = ({ compared, problems, restoreMillis, rollback, unchecked }: Report): string =>
+export const report = (
+  { compared, problems, restoreMillis, rollback, rows = [], steps = [], unchecked }: Report
+): string =>
   [
     problems.length === 0 ? "Found no problems." : `Found ${FormatUnits.of(problems.length, "problem", "problems")}:`,
     ...within(maxProblemLines, problems.map(problem)),
     "",
+    ...dataOf(rows, steps),
     ...paragraph(comparison(compared)),
     `The restore took ${Math.round(restoreMillis)} ms.`,
     ...paragraph(verdictOn(rollback)),

@@ -1,4 +1,4 @@
-import { assert, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import * as ReportText from "../../../src/internal/rehearsal/reportText.ts"
 
 const reportWith = (length: number, text: string) =>
@@ -14,13 +14,18 @@ const reportWith = (length: number, text: string) =>
     rollback: { isPossible: false, reason: text },
     restoreMillis: 1.5,
     compared: Array.from({ length }, () => ({ handler: text, calls: 1 })),
+    rows: Array.from({ length }, () => ({ service: "app/Shop", path: text, before: 2, after: 1 })),
+    steps: Array.from(
+      { length },
+      () => ({ service: "app/Shop", step: text, set: 0, changed: 1, discarded: 1, example: text })
+    ),
     unchecked: Array.from({ length }, () => text)
   })
 
 it.each(["short", "a word ".repeat(500), "x".repeat(5000)])("fits a large report on a screen, case %#", (text) => {
   const report = reportWith(100, text)
   const lines = report.split("\n")
-  assert.isAtMost(lines.length, 42)
+  assert.isAtMost(lines.length, 67)
   assert.isAtMost(Math.max(...lines.map(({ length }) => length)), 100)
   const shown = lines.filter((line) => /^\d+\. /.test(line)).length
   assert.isAbove(shown, 0)
@@ -29,7 +34,7 @@ it.each(["short", "a word ".repeat(500), "x".repeat(5000)])("fits a large report
 
 it("escapes control characters in every field", () => {
   const report = reportWith(1, "a\u001b\u202eb")
-  assert.lengthOf(report.split("a\\u001b\\u202eb"), 7)
+  assert.lengthOf(report.split("a\\u001b\\u202eb"), 10)
 })
 
 const clean = { problems: [], rollback: { isPossible: true }, restoreMillis: 0, compared: [], unchecked: [] }
@@ -40,6 +45,55 @@ it.each([
   [{ isPossible: false, reason: "app/Shop is retired" }, "The deploy does not roll back. app/Shop is retired"]
 ])("states the rollback %j", (rollback, verdict) => {
   assert.strictEqual(ReportText.report({ ...clean, rollback }).split("\n").at(-1), verdict)
+})
+
+describe("the data", () => {
+  const step = (name: string, discarded: number, service = "app/Shop") => ({
+    service,
+    step: name,
+    set: 1,
+    changed: 2,
+    discarded,
+    example: `the example of ${name}`
+  })
+  const table = (path: string, after: number) => ({ service: "app/Shop", path, before: 5, after })
+
+  it("is printed with the losses first", () => {
+    const rows = [table("state.orders", 5), table("state.users", 3)]
+    const report = ReportText.report({ ...clean, rows, steps: [step("fill", 0), step("remove", 2)] })
+    assert.deepStrictEqual(report.split("\n\n")[1]?.split("\n"), [
+      "Rows before and after the new steps:",
+      "- state.users: 5 -> 3",
+      "- state.orders: 5 -> 5",
+      "What the new steps do:",
+      "- remove: 1 set, 2 changed, 2 discarded",
+      "  the example of remove",
+      "- fill: 1 set, 2 changed, 0 discarded",
+      "  the example of fill"
+    ])
+  })
+
+  it("adds nothing to a deploy without new steps", () => {
+    assert.strictEqual(ReportText.report({ ...clean, rows: [], steps: [] }), ReportText.report(clean))
+    assert.notInclude(ReportText.report(clean), "steps")
+  })
+
+  it("names the services if there are several", () => {
+    const report = ReportText.report({ ...clean, steps: [step("fill", 0), step("fill", 0, "app/Bank")] })
+    assert.include(report, "- app/Bank fill: 1 set")
+  })
+
+  it("adds up the losses that do not fit", () => {
+    const rows = Array.from({ length: 20 }, (_, at) => table("state.users", at < 10 ? 6 : 3))
+    const steps = Array.from({ length: 20 }, (_, at) => step("remove", at < 10 ? 0 : 3))
+    const report = ReportText.report({ ...clean, rows, steps })
+    assert.include(report, "… and 12 more, with 4 fewer rows.")
+    assert.include(report, "… and 14 more, with 12 discarded.")
+  })
+
+  it("keeps the counts after a long name", () => {
+    assert.match(ReportText.report({ ...clean, steps: [step("a step ".repeat(200), 77)] }), /77\sdiscarded/)
+  })
 })
 
 it("shows a percentage only if the total is known", () => {

@@ -1,4 +1,6 @@
-/** The reasons why a node's `migrations` cannot continue from a stored state. The replay check treats them differently. */
+/**
+ * The reasons why a node's `migrations` cannot continue from a stored state. The replay check treats them differently.
+ */
 import { SnapshotUnsupported } from "../../StateMachine.ts"
 
 export type Conflict =

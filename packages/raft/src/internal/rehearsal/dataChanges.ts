@@ -4,12 +4,12 @@ import { memoize } from "effect/Function"
 import { canGrow } from "../schema/ast/shape.ts"
 import type { HostedService } from "../service/definition/hostedService.ts"
 import { describe, type Step, stepsOf } from "../state/migration/step.ts"
-import type { Collisions } from "../table/collisions.ts"
 import { type Edit, forEachEdit } from "./migrationDiff.ts"
+import type { Printer } from "./printer.ts"
 import { versionOf } from "./stateFormats.ts"
 import { fieldIn, fieldsOf, rowsOf, unwrap } from "./stateParts.ts"
 import { StepScope } from "./stepScope.ts"
-import * as Values from "./values.ts"
+import type * as Values from "./values.ts"
 
 /** The rows of all collections at one path, before and after the new migrations. */
 export interface RowCount {
@@ -36,13 +36,6 @@ export interface StepCount {
 export interface Version {
   readonly service: HostedService
   readonly state: unknown
-}
-
-/** Bounds the strings that come from the data, and hides the secrets in them. */
-export interface Printer {
-  key(key: Values.Typed): string
-  contrast(strings: readonly [was: string, is: string]): string
-  quote(text: string): string
 }
 
 export const hasNewSteps = (deployed: HostedService, next: HostedService): boolean =>
@@ -140,20 +133,20 @@ export const effectsOf = (stored: Version, migrated: Version): ReadonlyArray<Eff
 
 /** The new steps that discard stored values or rows, with the greatest loss first. */
 export const discardsIn = (
-  effects: ReadonlyArray<Effects>
+  effects: ReadonlyArray<Pick<Effects, "discarded" | "step">>
 ): ReadonlyArray<{ readonly step: string; readonly count: number }> =>
   effects.flatMap(({ discarded: count, step }) => count > 0 ? [{ step, count }] : [])
     .toSorted((one, other) => other.count - one.count)
 
-const print = ({ is, isOfKey, key, path, was }: Edit, printer: Printer): string => {
-  const row = key === undefined ? "" : ` at the key ${printer.key(key)}`
-  return `${printer.quote(path)}${row}: ${isOfKey ? "the key " : ""}${printer.contrast(Values.showBoth(was, is))}`
-}
+type Describer = Pick<Printer, "describe">
+
+const print = (edit: Edit, printer: Describer): string =>
+  printer.describe(edit.isOfKey ? { ...edit, path: `a key of ${edit.path}` } : edit)
 
 export const stepCounts = (
   service: string,
   effects: ReadonlyArray<Effects>,
-  printer: Printer
+  printer: Describer
 ): ReadonlyArray<StepCount> =>
   effects.map(({ changed, discarded, example, set, step }) => ({
     service,
@@ -164,15 +157,9 @@ export const stepCounts = (
     example: example === undefined ? "" : print(example, printer)
   }))
 
-/** Describes the rows that were overwritten in a migration with these effects. */
-export const describeCollisions = ({ count, key }: Collisions, effects: ReadonlyArray<Effects>, printer: Printer) => {
+/** The step that has built a table with colliding keys, if the effects leave no doubt. */
+export const collidingStepIn = (effects: ReadonlyArray<Effects>): string | undefined => {
   const computing = effects.filter(({ computes }) => computes)
-  const [only, ...others] = computing.length === 1 ? computing : computing.filter(({ discarded }) => discarded > 0)
-  return {
-    summary: `${only === undefined || others.length > 0 ? "a new migration" : only.step} loses rows whose keys collide`,
-    count,
-    example: `Table.fromIterable keeps only the last row with the key ${printer.key(key)}`,
-    advice: "Give each row its own key. To discard or combine rows on purpose, filter or merge them before " +
-      "`Table.fromIterable`"
-  }
+  const suspects = computing.length === 1 ? computing : computing.filter(({ discarded }) => discarded > 0)
+  return suspects.length === 1 ? suspects[0]?.step : undefined
 }

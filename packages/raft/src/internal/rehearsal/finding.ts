@@ -1,5 +1,6 @@
 /** What the comparisons of a rehearsal find. A finding states a fact, and `report` turns it into text and advice. */
 import type * as Data from "effect/Data"
+import type { RowCount, StepCount } from "./dataChanges.ts"
 
 type Empty = Record<never, never>
 
@@ -34,6 +35,8 @@ export type Flaw =
       Unreadable: Empty
       /** The new release cannot read the stored snapshot. */
       Unrestored: Empty
+      /** `step` is undefined if several steps may be the cause. */
+      KeysCollide: { readonly step: string | undefined }
       StartDiffers: Empty
       StepDisagrees: { readonly step: string }
       /** `isPrevious` says that the new release has a later version, and keeps this one for the rollout. */
@@ -77,7 +80,15 @@ export interface NewSteps {
   readonly steps: ReadonlyArray<string>
 }
 
-export type Fact = Flaw | Omission | Compared | NewSteps
+/** What the new steps of a service have done to its last state. */
+export interface Migrated {
+  readonly _tag: "Migrated"
+  readonly service: string
+  readonly rows: ReadonlyArray<RowCount>
+  readonly steps: ReadonlyArray<StepCount>
+}
+
+export type Fact = Flaw | Omission | Compared | Migrated | NewSteps
 
 export type Finding<F extends Fact = Fact> = F & {
   /** The number of calls or rows. Default: 1. */

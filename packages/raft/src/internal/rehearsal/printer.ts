@@ -18,6 +18,12 @@ export class Printer {
     this.#sources = sources
   }
 
+  /** A printer that reads the secrets only once, for many examples of states that do not change meanwhile. */
+  fixed(): Printer {
+    const sources = this.#sources()
+    return new Printer(() => sources)
+  }
+
   /** Every text that comes from the data or from a handler must pass through this. */
   quote(text: string): string {
     return Values.withoutSecrets(text, this.#sources())

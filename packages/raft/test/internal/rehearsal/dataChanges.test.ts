@@ -3,11 +3,11 @@ import { DateTime, HashMap, HashSet, Option, Redacted, Result, Schema } from "ef
 import { Migration, Replicated, SortedMap, Table } from "effect-raft"
 import { servicesOf } from "../../../src/internal/hosting/serviceNode.ts"
 import * as DataChanges from "../../../src/internal/rehearsal/dataChanges.ts"
+import { Printer } from "../../../src/internal/rehearsal/printer.ts"
 import { transfer } from "../../../src/internal/rehearsal/stateFormats.ts"
-import * as Values from "../../../src/internal/rehearsal/values.ts"
 import { service } from "../../fixtures/RehearsedLog.ts"
 
-const printer: DataChanges.Printer = { key: Values.show, contrast: (both) => both.join(" > "), quote: (text) => text }
+const printer = new Printer(() => [])
 
 type Steps<S> = NonNullable<Replicated.LayerOptions<S>["migrations"]>
 
@@ -55,7 +55,7 @@ describe("the steps on a field", () => {
     const step = Migration.set("users.credit", Schema.Int, {}, () => 0)
     const { counts, discards, examples, rows } = deploy(stored, stored, [step], [Migration.remove("users.bio")])
     assert.deepStrictEqual([counts, discards, rows], [[[1, 1, 0]], [], ["state.users 3 3"]])
-    assert.deepStrictEqual(examples, ["state.users.credit at the key 0: 7 > 0"])
+    assert.deepStrictEqual(examples, ["state.users.credit at the key 0: 7 becomes 0"])
   })
 
   it("counts each step of an entry, and follows the renames between them", () => {
@@ -100,7 +100,7 @@ describe("the steps on a field", () => {
       [Migration.remove("users")]
     )
     assert.deepStrictEqual([counts, rows], [[[0, 0, 3]], ["state.users 3 0"]])
-    assert.deepStrictEqual(examples, [`state.users at the key 0: {"name":"Ann","credit":7} > nothing`])
+    assert.deepStrictEqual(examples, [`state.users at the key 0: {"name":"Ann","credit":7} becomes nothing`])
   })
 
   it("tells the variants of a union apart", () => {
@@ -144,7 +144,7 @@ describe("the steps on a field", () => {
       Migration.set("shops.*.orders.on", Schema.Date, {}, () => new Date(1))
     ])
     assert.deepStrictEqual([counts, rows], [[[0, 2, 0], [0, 3, 0]], ["state.shops 3 3", "state.shops.orders 4 4"]])
-    assert.include(examples[0], `"1970-01-01T00:00:00.001Z" > "1970-01-01T00:00:00.000Z"`)
+    assert.include(examples[0], `"1970-01-01T00:00:00.001Z" becomes "1970-01-01T00:00:00.000Z"`)
   })
 
   it("counts a removal inside a recursive schema or an untagged union", () => {
@@ -207,7 +207,7 @@ describe("the steps on a whole collection", () => {
   }))("shows the row that new keys in %s lose", (_, run) => {
     for (const { counts, examples, rows } of run()) {
       assert.deepStrictEqual([counts, rows], [[[0, 2, 1]], ["state.users 3 2"]])
-      assert.deepStrictEqual(examples, [`state.users at the key 0: {"name":"Ann","credit":7} > nothing`])
+      assert.deepStrictEqual(examples, [`state.users at the key 0: {"name":"Ann","credit":7} becomes nothing`])
     }
   })
 
@@ -220,7 +220,7 @@ describe("the steps on a whole collection", () => {
       (row) => Table.fromIterable(Users, Array.from(row.users, ([key, user]) => [key + 10, user] as const))
     )
     const { counts, examples } = deploy(stored, stored, [shift])
-    assert.deepStrictEqual([counts, examples], [[[0, 3, 0]], ["state.users: the key 0 > 10"]])
+    assert.deepStrictEqual([counts, examples], [[[0, 3, 0]], ["a key of state.users: 0 becomes 10"]])
   })
 
   it("shows the element that a filter removes from an array", () => {
@@ -230,7 +230,7 @@ describe("the steps on a whole collection", () => {
       Migration.set("users.tags", tags, { row: { tags } }, (row) => row.tags.filter((tag) => tag !== "old"))
     ])
     assert.deepStrictEqual([counts, rows], [[[0, 0, 1]], ["state.users 2 2", "state.users.tags 4 3"]])
-    assert.deepStrictEqual(examples, [`state.users.tags at the key 0: "old" > nothing`])
+    assert.deepStrictEqual(examples, [`state.users.tags at the key 0: "old" becomes nothing`])
   })
 
   it("blames a removal, and not the conversion beside it", () => {

@@ -1,6 +1,7 @@
 /** Chooses the advice for a handler whose results differ, in view of everything else that the rehearsal has found. */
 import * as Arr from "effect/Array"
 import * as Advice from "../../../shared/DeployAdvice.ts"
+import { discardsIn } from "../dataChanges.ts"
 import type { Fact, Handler } from "../finding.ts"
 
 type EditFlaw = Extract<Fact, { readonly _tag: "Edited" | "PayloadRejected" | "VersionReused" }>
@@ -28,10 +29,21 @@ const remedyOf = (flaw: EditFlaw, facts: ReadonlyArray<Fact>): string => {
   return isPrevious ? Advice.matchPrevious(edits) : Advice.declareEdits(edits)
 }
 
+/** The new steps of a service. Those that discard stored values come first, with their counts. */
+const suspectsOf = (service: string, facts: ReadonlyArray<Fact>): ReadonlyArray<string> => {
+  const steps = facts.flatMap((each) => each._tag === "NewSteps" && each.service === service ? each.steps : [])
+  const discards = discardsIn(
+    facts.flatMap((each) => each._tag === "Migrated" && each.service === service ? each.steps : [])
+  )
+  return [
+    ...discards.map(({ count, step }) => `${step} (discards ${count} stored ${count === 1 ? "value" : "values"})`),
+    ...steps.filter((call) => !discards.some(({ step }) => step.includes(call)))
+  ]
+}
+
 export const editAdvice = (flaw: EditFlaw, facts: ReadonlyArray<Fact>): string => {
   const remedy = remedyOf(flaw, facts)
   if (flaw._tag === "VersionReused") return `${remedy}. If that version still runs, rehearse from it instead`
   if (flaw._tag === "PayloadRejected") return remedy
-  const steps = facts.flatMap((each) => each._tag === "NewSteps" && each.service === flaw.service ? each.steps : [])
-  return Advice.checkStepsFirst(steps, remedy)
+  return Advice.checkStepsFirst(suspectsOf(flaw.service, facts), remedy)
 }

@@ -23,6 +23,7 @@ const kinds: Readonly<Record<Flaw["_tag"], string>> = {
   EntryChanged: "MigrationChanged",
   Unreadable: "RestoreFails",
   Unrestored: "RestoreFails",
+  KeysCollide: "KeysCollide",
   PartialStep: "PartialStep",
   IndexThrows: "IndexThrows",
   InvalidRows: "InvalidRows",
@@ -66,6 +67,8 @@ export const summaryOf = (flaw: Flaw): string => {
       return "the new version cannot restore the stored state"
     case "PartialStep":
       return `${flaw.step} converts only a part of a tree or a pair`
+    case "KeysCollide":
+      return `${flaw.step ?? "a new migration"} loses rows whose keys collide`
     case "IndexThrows":
       return `the index ${flaw.index} of ${flaw.path} throws for stored rows`
     case "InvalidRows":
@@ -107,6 +110,9 @@ const adviceFor = (flaw: Flaw, facts: ReadonlyArray<Fact>): string => {
         flaw.around === "" ? "a `Migration.convert`" : `a \`set\` of "${flaw.around}"`
       } ` +
         "that converts all of these values"
+    case "KeysCollide":
+      return "Give each row its own key. To discard or combine rows on purpose, filter or merge them before " +
+        "`Table.fromIterable`"
     case "IndexThrows":
       return "Correct the index function, so that it accepts every stored row. It may return undefined to omit a row"
     case "InvalidRows":

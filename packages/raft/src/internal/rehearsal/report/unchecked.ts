@@ -6,7 +6,7 @@ import type { Counted } from "../tally.ts"
 import { isFlaw, summaryOf } from "./problems.ts"
 
 const isOmission = (fact: Fact): fact is Omission =>
-  !isFlaw(fact) && fact._tag !== "Compared" && fact._tag !== "NewSteps"
+  !isFlaw(fact) && fact._tag !== "Compared" && fact._tag !== "NewSteps" && fact._tag !== "Migrated"
 
 const keepAdvice = (
   { handler: { tag, version }, replacedBy }: Extract<Omission, { _tag: "HandlerDropped" }>

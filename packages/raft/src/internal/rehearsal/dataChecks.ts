@@ -1,0 +1,21 @@
+/** Reports what the new steps of a service have done to its last state. */
+import type { Collisions } from "../table/collisions.ts"
+import * as DataChanges from "./dataChanges.ts"
+import type { Finding } from "./finding.ts"
+import type { Printer } from "./printer.ts"
+import type { ServicePair } from "./servicePair.ts"
+
+/** `next` must hold the migrated state of `old`. `collisions` are those of that migration. */
+export function* run(
+  { id: service, next, old }: ServicePair,
+  collisions: Collisions | undefined,
+  live: Printer
+): Generator<Finding> {
+  if (!DataChanges.hasNewSteps(old.service, next.service)) return
+  const [effects, printer] = [DataChanges.effectsOf(old, next), live.fixed()]
+  const [rows, steps] = [DataChanges.rowCounts(service, old, next), DataChanges.stepCounts(service, effects, printer)]
+  yield { _tag: "Migrated", service, rows, steps }
+  if (collisions === undefined) return
+  const example = () => `Table.fromIterable keeps only the last row with the key ${printer.key(collisions.key)}`
+  yield { _tag: "KeysCollide", service, step: DataChanges.collidingStepIn(effects), count: collisions.count, example }
+}
