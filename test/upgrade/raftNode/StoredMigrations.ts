@@ -1,10 +1,11 @@
 /**
  * A sole node in the working directory, with a service whose listings go through every kind of `Migration` step:
- * `StoredMigrations.ts DEPLOY [past] [snapshot] [killed]`. It adds some listings, and prints the state before and after
- * that. With `snapshot`, it also writes `DEPLOY.backup`. It runs on 0.10.0 and later.
+ * `StoredMigrations.ts DEPLOY [past] [snapshot] [killed] [restored]`. It adds some listings, and prints the state before and after
+ * that. With `snapshot`, it also writes `DEPLOY.backup`. With `restored`, it starts from that file.
+ * The deploy `moved` is the third, after a merge that has put a new step before a deployed one. It runs on 0.10.0 and later.
  */
 import { RaftNode } from "@effect-raft/node"
-import { Backup } from "@effect-raft/storage"
+import { Backup, Restoration } from "@effect-raft/storage"
 import { Effect, Layer, Logger, Schema } from "effect"
 import { Migration, Raft, RaftConfig, Replicated, Table } from "effect-raft"
 import { moveClockToPast } from "./pastClock.ts"
@@ -124,11 +125,11 @@ const second = () =>
     }
   )
 
-export const third = () =>
+export const third = (migrations = [...toSecond, ...toThird]) =>
   programOf(
     Schema.Struct({ site: Schema.String, listings: Third }),
     { site, listings: Table.empty(Third) },
-    [...toSecond, ...toThird],
+    migrations,
     ({ listings, site }) => {
       const id = Table.size(listings)
       const [title, activity] = [titleOf(id), activityOf(id, { price: 100 * id })]
@@ -137,7 +138,15 @@ export const third = () =>
     }
   )
 
+const restoreBackup = Effect.scoped(Effect.gen(function*() {
+  const backup = yield* Backup.open(`${chosen}.backup`)
+  const cluster = { name: "raft", members: [{ id: "n1", address: "unix:n1.sock" }], restoration: 1 }
+  yield* Restoration.inDirectory(backup, yield* Restoration.plan(backup.description, cluster, "n1"), "data")
+}))
+
 if (import.meta.main) {
-  const { main } = chosen === "1" ? first() : chosen === "2" ? second() : third()
+  const moved = toSecond.toSpliced(1, 0, ...toThird.slice(0, 1)).concat(toThird.slice(1))
+  const { main } = chosen === "1" ? first() : chosen === "2" ? second() : third(chosen === "3" ? undefined : moved)
+  if (flags.includes("restored")) await Effect.runPromise(restoreBackup)
   await main.pipe(Effect.provideService(Logger.LogToStderr, true), Effect.runPromise)
 }

@@ -1,12 +1,16 @@
-/** Tests that this version opens the states that released versions wrote before and after `Migration` steps. */
+/** Tests that this version opens the states that released versions wrote before and after `Migration` steps, and the reverse. */
 import { RaftNode } from "@effect-raft/node"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Logger } from "effect"
-import { globSync, rmSync } from "node:fs"
+import { Cause, Effect, Layer, Logger } from "effect"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { globSync, readFileSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../packages/sql/test/temporaryDirectory.ts"
 import { ifComplete } from "../../fixtures/completeRun.ts"
-import { releasesSince } from "../../released/Release.ts"
+import { partnersSince, releasesSince } from "../../released/Release.ts"
 import { archived, copyOf, outputOf, printedIn, restore, rollbackOf } from "./archivedData.ts"
+import type { Sales } from "./FetchingMember.ts"
 import { type Printed, third } from "./StoredMigrations.ts"
 
 const source = join(import.meta.dirname, "StoredMigrations.ts")
@@ -60,5 +64,53 @@ describe.each(releasesSince("0.10.0"))("listings that %s wrote with migration st
       const { all, layer } = third()
       const node = RaftNode.layer([layer], yield* restore(archived(release, file)))
       assert.deepStrictEqual(yield* Effect.provide(all, Layer.provide(node, Logger.layer([]))), stateWith(listings))
+    }).pipe(Effect.scoped))
+})
+
+describe.each(partnersSince("0.10.0"))("a state with the names of its steps, beside %s", (release) => {
+  const onRelease = (program: string) => rollbackOf(release, "0.10.0", program) ?? assert.fail()
+  const old = onRelease("StoredMigrations.ts")
+
+  const storedIn = (cwd: string) =>
+    globSync("data/raft/**/{checkpoint-*,*.snap*,snapshot*}", { cwd, withFileTypes: true })
+      .filter((file) => file.isFile())
+      .map(({ name, parentPath }) => `${name}: ${readFileSync(join(parentPath, name), "latin1")}`)
+
+  it.live("stops a moved step, and passes through a checkpoint and a backup to the release", () =>
+    Effect.gen(function*() {
+      const cwd = yield* copyOf(release, "steps-unmigrated")
+      // The release's snapshot needs all steps, so only the checkpoint has names.
+      yield* outputOf(cwd, source, "2")
+      const stored = storedIn(cwd)
+      assert.deepStrictEqual(stored.map((file) => file.includes("value after")).toSorted(), [false, true])
+
+      const refusal = yield* Effect.flip(Effect.sandbox(outputOf(cwd, source, "moved")))
+      assert.include(Cause.pretty(refusal), "as entry 2 of `migrations`, but that is now entry 3")
+      assert.deepStrictEqual(storedIn(cwd), stored)
+
+      // The third deploy has another schema, so the release must load and migrate the checkpoint.
+      const back = yield* outputOf<Printed>(cwd, old, "3")
+      assert.deepStrictEqual([back.before, back.alarms], [stateWith(210), []])
+
+      yield* outputOf(cwd, source, "3", "snapshot")
+      const empty = yield* temporaryDirectory
+      renameSync(join(cwd, "3.backup"), join(empty, "3.backup"))
+      assert.deepStrictEqual((yield* outputOf<Printed>(empty, old, "3", "restored")).before, stateWith(415))
+    }).pipe(Effect.scoped))
+
+  it.live("is fetched from the release, and by the release", () =>
+    Effect.gen(function*() {
+      const cwd = yield* temporaryDirectory
+      const [current, released] = [join(import.meta.dirname, "FetchingMember.ts"), onRelease("FetchingMember.ts")]
+      const fetch = Effect.fnUntraced(function*(from: string, by: string) {
+        const peer = spawn(process.execPath, [from, "n1", "serve"], { cwd, stdio: "ignore" })
+        const ended = once(peer, "exit")
+        yield* Effect.addFinalizer(() => Effect.promise(() => Promise.all([ended, peer.kill("SIGKILL")])))
+        const sold = yield* outputOf<Sales>(cwd, from, "n2", "sell")
+        const fetched = yield* outputOf<Sales>(cwd, by, "n2", "fetch")
+        assert.isAbove(fetched.snapshot, sold.snapshot)
+        return fetched.cents
+      }, Effect.scoped)
+      assert.deepStrictEqual([yield* fetch(released, current), yield* fetch(current, released)], [500, 1000])
     }).pipe(Effect.scoped))
 })
