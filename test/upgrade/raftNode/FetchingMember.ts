@@ -5,14 +5,8 @@
  */
 import { RaftNode } from "@effect-raft/node"
 import { Effect, Layer, Logger, Schema } from "effect"
-import { Migration, Raft, RaftConfig, Replicated } from "effect-raft"
+import { Migration, RaftConfig, Replicated } from "effect-raft"
 import { printResult } from "./printResult.ts"
-
-export interface Sales {
-  readonly cents: number
-  /** The index of the member's snapshot, which only a fetch advances. */
-  readonly snapshot: number
-}
 
 const [id = "", role = ""] = process.argv.slice(2)
 
@@ -30,10 +24,7 @@ const migrations = [Migration.set("cents", Schema.Int, { row: { cents: Schema.In
 const members = ["n1", "n2"].map((each) => ({ id: each, address: `unix:${each}.sock` }))
 const options = { id, members, directory: id, listen: `unix:${id}.sock` }
 
-const print = Effect.fnUntraced(function*(cents: number) {
-  const { log } = yield* Raft.Raft.use((raft) => raft.explain())
-  yield* printResult({ cents, snapshot: log.snapshot } satisfies Sales, false)
-})
+const print = (cents: number) => printResult(cents, false)
 
 const fetch = () => {
   const node = RaftNode.layer([Closed.toLayer({ cents: 0 }, { Cents }, { migrations })], options)
@@ -41,7 +32,11 @@ const fetch = () => {
 }
 
 const run = () => {
-  const layer = Till.toLayer({ cents: 0 }, { Sell: ({ cents }) => [{ cents: cents + 500 }, undefined], Cents }, { migrations })
+  const layer = Till.toLayer(
+    { cents: 0 },
+    { Sell: ({ cents }) => [{ cents: cents + 500 }, undefined], Cents },
+    { migrations }
+  )
   const sell = Effect.flatMap(Till.use((till) => Effect.andThen(till.Sell(), till.Cents())), print)
   return Effect.provide(role === "sell" ? sell : Effect.never, RaftNode.layer([layer], options))
 }

@@ -1,8 +1,9 @@
 /**
  * A sole node in the working directory, with a service whose listings go through every kind of `Migration` step:
- * `StoredMigrations.ts DEPLOY [past] [snapshot] [killed] [restored]`. It adds some listings, and prints the state before and after
- * that. With `snapshot`, it also writes `DEPLOY.backup`. With `restored`, it starts from that file.
- * The deploy `moved` is the third, after a merge that has put a new step before a deployed one. It runs on 0.10.0 and later.
+ * `StoredMigrations.ts DEPLOY [past] [snapshot] [killed] [restored]`. It adds some listings, and prints the state
+ * before and after that. With `snapshot`, it also writes `DEPLOY.backup`. With `restored`, it starts from that file.
+ * The deploy `moved` is the third, after a merge that has put a new step before a deployed one. It runs on 0.10.0 and
+ * later.
  */
 import { RaftNode } from "@effect-raft/node"
 import { Backup, Restoration } from "@effect-raft/storage"
@@ -13,6 +14,9 @@ import { printResult } from "./printResult.ts"
 
 const [chosen = "", ...flags] = process.argv.slice(2)
 if (flags.includes("past")) moveClockToPast()
+
+/** A restored cluster needs another name. */
+const cluster = flags.includes("restored") ? "restored" : "raft"
 
 const Open = Schema.TaggedStruct("Open", {})
 const OldActivity = Schema.Union([Open, Schema.TaggedStruct("Sold", { cents: Schema.Int })])
@@ -101,7 +105,7 @@ const programOf = <A>(
     const printed: Printed = { before, after: yield* all, alarms: (yield* raft.status).alarms }
     yield* printResult(printed, flags.includes("killed"))
   })
-  const node = RaftNode.layer([layer], { directory: "data", listen: "unix:n1.sock" })
+  const node = RaftNode.layer([layer], { cluster, directory: "data", listen: "unix:n1.sock" })
   const config = RaftConfig.layer({ entriesKept: 2, requestTimeout: 60_000 })
   return { all, layer, main: Effect.provide(program, Layer.provide(node, config)) }
 }
@@ -140,8 +144,8 @@ export const third = (migrations = [...toSecond, ...toThird]) =>
 
 const restoreBackup = Effect.scoped(Effect.gen(function*() {
   const backup = yield* Backup.open(`${chosen}.backup`)
-  const cluster = { name: "raft", members: [{ id: "n1", address: "unix:n1.sock" }], restoration: 1 }
-  yield* Restoration.inDirectory(backup, yield* Restoration.plan(backup.description, cluster, "n1"), "data")
+  const target = { name: cluster, members: [{ id: "n1", address: "unix:n1.sock" }], restoration: 1 }
+  yield* Restoration.inDirectory(backup, yield* Restoration.plan(backup.description, target, "n1"), "data")
 }))
 
 if (import.meta.main) {

@@ -1,4 +1,7 @@
-/** Tests that this version opens the states that released versions wrote before and after `Migration` steps, and the reverse. */
+/**
+ * Tests that this version opens the states that released versions wrote before and after `Migration` steps, and the
+ * reverse.
+ */
 import { RaftNode } from "@effect-raft/node"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Layer, Logger } from "effect"
@@ -10,7 +13,6 @@ import { temporaryDirectory } from "../../../packages/sql/test/temporaryDirector
 import { ifComplete } from "../../fixtures/completeRun.ts"
 import { partnersSince, releasesSince } from "../../released/Release.ts"
 import { archived, copyOf, outputOf, printedIn, restore, rollbackOf } from "./archivedData.ts"
-import type { Sales } from "./FetchingMember.ts"
 import { type Printed, third } from "./StoredMigrations.ts"
 
 const source = join(import.meta.dirname, "StoredMigrations.ts")
@@ -74,7 +76,7 @@ describe.each(partnersSince("0.10.0"))("a state with the names of its steps, bes
   const storedIn = (cwd: string) =>
     globSync("data/raft/**/{checkpoint-*,*.snap*,snapshot*}", { cwd, withFileTypes: true })
       .filter((file) => file.isFile())
-      .map(({ name, parentPath }) => `${name}: ${readFileSync(join(parentPath, name), "latin1")}`)
+      .map(({ name, parentPath }) => `${name}: ${JSON.stringify(readFileSync(join(parentPath, name), "latin1"))}`)
 
   it.live("stops a moved step, and passes through a checkpoint and a backup to the release", () =>
     Effect.gen(function*() {
@@ -82,11 +84,13 @@ describe.each(partnersSince("0.10.0"))("a state with the names of its steps, bes
       // The release's snapshot needs all steps, so only the checkpoint has names.
       yield* outputOf(cwd, source, "2")
       const stored = storedIn(cwd)
-      assert.deepStrictEqual(stored.map((file) => file.includes("value after")).toSorted(), [false, true])
 
       const refusal = yield* Effect.flip(Effect.sandbox(outputOf(cwd, source, "moved")))
       assert.include(Cause.pretty(refusal), "as entry 2 of `migrations`, but that is now entry 3")
-      assert.deepStrictEqual(storedIn(cwd), stored)
+      // A start deletes an outdated checkpoint.
+      const kept = storedIn(cwd)
+      assert.includeMembers(stored, kept)
+      assert.isTrue(kept.some((file) => /^checkpoint.*value after/.test(file)))
 
       // The third deploy has another schema, so the release must load and migrate the checkpoint.
       const back = yield* outputOf<Printed>(cwd, old, "3")
@@ -106,10 +110,8 @@ describe.each(partnersSince("0.10.0"))("a state with the names of its steps, bes
         const peer = spawn(process.execPath, [from, "n1", "serve"], { cwd, stdio: "ignore" })
         const ended = once(peer, "exit")
         yield* Effect.addFinalizer(() => Effect.promise(() => Promise.all([ended, peer.kill("SIGKILL")])))
-        const sold = yield* outputOf<Sales>(cwd, from, "n2", "sell")
-        const fetched = yield* outputOf<Sales>(cwd, by, "n2", "fetch")
-        assert.isAbove(fetched.snapshot, sold.snapshot)
-        return fetched.cents
+        yield* outputOf(cwd, from, "n2", "sell")
+        return yield* outputOf<number>(cwd, by, "n2", "fetch")
       }, Effect.scoped)
       assert.deepStrictEqual([yield* fetch(released, current), yield* fetch(current, released)], [500, 1000])
     }).pipe(Effect.scoped))

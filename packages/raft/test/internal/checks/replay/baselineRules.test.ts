@@ -50,7 +50,11 @@ it.effect.each([
         const deploy = Effect.fnUntraced(function*(next: typeof deployed) {
           deployed = next
           // A killed member saves no checkpoint.
-        yield* Effect.all([cluster.node("n1")[edit === closed ? "kill" : "stop"], Effect.ignore(cluster.start("n1")), settle])
+          yield* Effect.all([
+            cluster.node("n1")[edit === closed ? "kill" : "stop"],
+            Effect.ignore(cluster.start("n1")),
+            settle
+          ])
           return yield* Effect.orElseSucceed(cluster.node("n1").run(Till.use((till) => till.Cents())), () => "down")
         })
         yield* Effect.all([settle, cluster.node("n1").run(Till.use((till) => till.Sell())), settle])
