@@ -89,8 +89,9 @@ const stepOf = (mismatch: Mismatch): string => {
 
 const noteOn = (kind: Mismatch["_tag"]): string => {
   if (kind === "Unknown") return "`remove` discards data, so use `rename` for a renamed field"
-  if (kind === "Renamed") return "if the fields are unrelated, use `set` and `remove`"
-  return "`set` must give the value that the handlers would store"
+  if (kind === "Renamed") return "if the fields are unrelated, use `set`, and discard the old one with `remove`"
+  if (kind === "Missing") return "`set` must give the value that the handlers would store"
+  return "`set` overwrites each stored value, and must give the one that the handlers would store"
 }
 
 const entryFor = (mismatches: ReadonlyArray<Mismatch>): string => {

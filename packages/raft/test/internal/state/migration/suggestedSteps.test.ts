@@ -121,6 +121,17 @@ it.effect("leaves a conversion open if it would lose data", () =>
     assert.include(lineIn(yield* restore(Listings, empty, { listings: [{ title: { en: "a" } }] })), "=> YOUR_VALUE")
   }))
 
+it.effect.each(
+  [
+    [{ title: "a", views: 1 }, "`remove` discards data"],
+    [{ name: "a" }, "discard the old one with `remove`"],
+    [{ title: { en: "a" } }, "`set` overwrites each stored value"]
+  ] as const
+)(
+  "says which data the remedy for %j discards",
+  ([row, note]) => Effect.map(restore(Listings, empty, { listings: [row] }), (detail) => assert.include(detail, note))
+)
+
 it.effect("prints a step that leaves an optional key absent", () =>
   Effect.gen(function*() {
     const [state, stored] = [List(Struct({ zip: Schema.optionalKey(Name) })), [{ zip: 1234 }, {}]]
