@@ -4,6 +4,7 @@ import { SortedMap } from "effect-raft"
 import { ChangeDiff } from "../../../src/internal/rehearsal/changeDiff.ts"
 import * as Values from "../../../src/internal/rehearsal/values.ts"
 import * as StateHash from "../../../src/internal/state/hash/stateHash.ts"
+import type { Codec } from "../../fixtures/RehearsedLog.ts"
 
 const Row = Schema.Struct({ n: Schema.Int })
 type Row = typeof Row.Type
@@ -90,7 +91,7 @@ suite<Record<string, Row>>(
 
 /** A schema with few values, so that two of them often differ in a single detail. */
 interface Sample {
-  readonly schema: Schema.Top
+  readonly schema: Codec
   readonly make: (pick: <A>(choices: ReadonlyArray<A>) => A) => unknown
 }
 
@@ -104,8 +105,7 @@ const leaves: Record<string, Sample> = {
 }
 
 const keyed =
-  (schema: (row: Schema.Top) => Schema.Top, from: (rows: Array<[string, unknown]>) => unknown) =>
-  (row: Sample): Sample => ({
+  (schema: (row: Codec) => Codec, from: (rows: Array<[string, unknown]>) => unknown) => (row: Sample): Sample => ({
     schema: schema(row.schema),
     make: (pick) => from(pick(orders).map((key) => [key, row.make(pick)]))
   })
