@@ -1,9 +1,9 @@
 /** Reports what the new steps of a service have done to its last state. */
 import type { Collisions } from "../table/collisions.ts"
-import * as DataChanges from "./dataChanges.ts"
+import * as DataChanges from "./data/dataChanges.ts"
 import type { Finding } from "./finding.ts"
-import type { Printer } from "./printer.ts"
 import type { ServicePair } from "./servicePair.ts"
+import type { Printer } from "./values/printer.ts"
 
 /** `next` must hold the migrated state of `old`. `collisions` are those of that migration. */
 export function* run(

@@ -1,6 +1,6 @@
 /** What the comparisons of a rehearsal find. A finding states a fact, and `report` turns it into text and advice. */
 import type * as Data from "effect/Data"
-import type { RowCount, StepCount } from "./dataChanges.ts"
+import type { RowCount, StepCount } from "./data/dataChanges.ts"
 
 type Empty = Record<never, never>
 

@@ -13,9 +13,9 @@ import type { SessionTable } from "../commands/sessions/sessionTable.ts"
 import { lineOf } from "../reporting/defects.ts"
 import type { Findings } from "./finding.ts"
 import type { Lockstep } from "./lockstep.ts"
-import { printable } from "./printer.ts"
 import { notDeployed, RehearsalError } from "./rehearsalError.ts"
 import type { Tally } from "./tally.ts"
+import { printable } from "./values/printer.ts"
 
 /** A batch ends at each change of the time, and slicing costs as much as the slice is long. */
 const maxBatch = 64

@@ -1,6 +1,6 @@
 /** The failure of a rehearsal that cannot run. */
 import * as Data from "effect/Data"
-import { printable } from "./printer.ts"
+import { printable } from "./values/printer.ts"
 
 /** The rehearsal could not run: its input is missing, damaged, or not from the deployed services. */
 export class RehearsalError extends Data.TaggedError("RehearsalError")<{ readonly message: string }> {}

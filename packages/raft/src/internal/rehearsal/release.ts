@@ -17,7 +17,7 @@ import type { NodeLayer } from "../service/definition/serviceClass.ts"
 import { machineSlots } from "../service/machine/slot.ts"
 import { mayBeJson } from "../service/restore/restoreState.ts"
 import { RehearsalError } from "./rehearsalError.ts"
-import type { Typed } from "./values.ts"
+import type { Typed } from "./values/values.ts"
 
 export type Release = Effect.Success<ReturnType<typeof make>>
 

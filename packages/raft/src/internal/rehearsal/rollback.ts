@@ -2,9 +2,9 @@
 import * as Result from "effect/Result"
 import { timeUseOf } from "../service/definition/timeOptions.ts"
 import type { Lockstep } from "./lockstep.ts"
-import { printable } from "./printer.ts"
 import type { ServicePair } from "./servicePair.ts"
 import { transfer, versionOf } from "./stateFormats.ts"
+import { printable } from "./values/printer.ts"
 
 export interface Rollback {
   readonly isPossible: boolean

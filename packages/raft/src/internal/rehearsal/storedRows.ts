@@ -12,10 +12,10 @@ import * as InvalidRows from "../state/snapshot/invalidRows.ts"
 import { indexesOf } from "../table/table.ts"
 import { type Index, positionsOf } from "../table/tableIndex.ts"
 import type { Finding, Findings, RowFlaw } from "./finding.ts"
-import type { Printer } from "./printer.ts"
-import * as Rows from "./rows.ts"
 import type { ServicePair } from "./servicePair.ts"
 import { Tally } from "./tally.ts"
+import type { Printer } from "./values/printer.ts"
+import * as Rows from "./values/rows.ts"
 
 type AST = SchemaAST.AST
 

@@ -1,7 +1,7 @@
 /** The part of a report that shows what the new migration steps do to the data. */
-import type { RowCount, StepCount } from "../dataChanges.ts"
-import { printable } from "../printer.ts"
+import type { RowCount, StepCount } from "../data/dataChanges.ts"
 import type { Counted } from "../tally.ts"
+import { printable } from "../values/printer.ts"
 
 export const dataIn = (
   all: ReadonlyArray<Counted>

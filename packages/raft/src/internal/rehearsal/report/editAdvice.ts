@@ -1,7 +1,7 @@
 /** Chooses the advice for a handler whose results differ, in view of everything else that the rehearsal has found. */
 import * as Arr from "effect/Array"
 import * as Advice from "../../../shared/DeployAdvice.ts"
-import { discardsIn } from "../dataChanges.ts"
+import { discardsIn } from "../data/dataChanges.ts"
 import type { Fact, Handler } from "../finding.ts"
 
 type EditFlaw = Extract<Fact, { readonly _tag: "Edited" | "PayloadRejected" | "VersionReused" }>

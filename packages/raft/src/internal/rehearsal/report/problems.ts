@@ -1,8 +1,8 @@
 /** Turns the flaws that a rehearsal has found into problems: it orders them by cause, and describes them. */
 import * as Advice from "../../../shared/DeployAdvice.ts"
 import type { Fact, Flaw } from "../finding.ts"
-import { printable } from "../printer.ts"
 import type { Counted } from "../tally.ts"
+import { printable } from "../values/printer.ts"
 import { editAdvice } from "./editAdvice.ts"
 
 /** One cause for which a deploy is unsafe. */

@@ -1,8 +1,8 @@
 /** Says in sentences what a rehearsal could not check. */
 import * as Advice from "../../../shared/DeployAdvice.ts"
 import type { Fact, Omission } from "../finding.ts"
-import { printable } from "../printer.ts"
 import type { Counted } from "../tally.ts"
+import { printable } from "../values/printer.ts"
 import { isFlaw, summaryOf } from "./problems.ts"
 
 const isOmission = (fact: Fact): fact is Omission =>

@@ -5,10 +5,10 @@
  */
 import * as Option from "effect/Option"
 import * as SchemaAST from "effect/SchemaAST"
-import { isExhaustion, tryOr } from "../primitives/resourceErrors.ts"
-import { isObject } from "../schema/ast/shape.ts"
-import { classCodecOf } from "../schema/codec/parsers/classCodec.ts"
-import { finder } from "../sortedMap/arrayDiff.ts"
+import { isExhaustion, tryOr } from "../../primitives/resourceErrors.ts"
+import { isObject } from "../../schema/ast/shape.ts"
+import { classCodecOf } from "../../schema/codec/parsers/classCodec.ts"
+import { finder } from "../../sortedMap/arrayDiff.ts"
 import * as Rows from "./rows.ts"
 import * as Values from "./values.ts"
 

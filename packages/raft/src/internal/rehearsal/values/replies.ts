@@ -1,13 +1,13 @@
 /** Compares the replies of two releases as a deployed client receives them, so that a reply may gain a field. */
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
-import { CommandFailed } from "../../StateMachine.ts"
-import { tryOr } from "../primitives/resourceErrors.ts"
-import { lineOf } from "../reporting/defects.ts"
-import * as CompiledParsers from "../schema/codec/parsers/compiledParsers.ts"
-import { lossless, retryUnchecked } from "../schema/codec/parsers/uncheckedCodec.ts"
-import type { Operation } from "../service/definition/registry.ts"
-import { isExpectedError } from "../service/machine/stateMachine.ts"
+import { CommandFailed } from "../../../StateMachine.ts"
+import { tryOr } from "../../primitives/resourceErrors.ts"
+import { lineOf } from "../../reporting/defects.ts"
+import * as CompiledParsers from "../../schema/codec/parsers/compiledParsers.ts"
+import { lossless, retryUnchecked } from "../../schema/codec/parsers/uncheckedCodec.ts"
+import type { Operation } from "../../service/definition/registry.ts"
+import { isExpectedError } from "../../service/machine/stateMachine.ts"
 import * as Values from "./values.ts"
 
 export interface Reply {

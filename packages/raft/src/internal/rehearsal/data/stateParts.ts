@@ -2,9 +2,9 @@
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import * as SchemaAST from "effect/SchemaAST"
-import { isObject, shapeOf } from "../schema/ast/shape.ts"
-import * as Rows from "./rows.ts"
-import type { Typed } from "./values.ts"
+import { isObject, shapeOf } from "../../schema/ast/shape.ts"
+import * as Rows from "../values/rows.ts"
+import type { Typed } from "../values/values.ts"
 
 type AST = SchemaAST.AST
 

@@ -5,12 +5,12 @@ import * as Predicate from "effect/Predicate"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { tryOr } from "../primitives/resourceErrors.ts"
-import * as Placeholders from "../reporting/placeholders.ts"
-import { isObject } from "../schema/ast/shape.ts"
-import * as RedactedJson from "../schema/codec/parsers/redactedJson.ts"
-import { lossless } from "../schema/codec/parsers/uncheckedCodec.ts"
-import * as StateHash from "../state/hash/stateHash.ts"
+import { tryOr } from "../../primitives/resourceErrors.ts"
+import * as Placeholders from "../../reporting/placeholders.ts"
+import { isObject } from "../../schema/ast/shape.ts"
+import * as RedactedJson from "../../schema/codec/parsers/redactedJson.ts"
+import { lossless } from "../../schema/codec/parsers/uncheckedCodec.ts"
+import * as StateHash from "../../state/hash/stateHash.ts"
 
 type AST = SchemaAST.AST
 

@@ -1,9 +1,9 @@
 /** Finds out which row of a migrated collection is which stored row. */
-import { isObject } from "../schema/ast/shape.ts"
-import type { Row } from "./rows.ts"
+import { isObject } from "../../schema/ast/shape.ts"
+import type { Row } from "../values/rows.ts"
+import * as Values from "../values/values.ts"
 import { type Collection, fieldIn, fieldsOf } from "./stateParts.ts"
 import type { StepScope } from "./stepScope.ts"
-import * as Values from "./values.ts"
 
 /** A stored row, and what it has become. */
 export type Match = readonly [was: Row | undefined, is: Row | undefined]

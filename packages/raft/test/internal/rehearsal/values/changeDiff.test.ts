@@ -1,10 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Equal, HashMap, HashSet, Option, Random, Schema } from "effect"
 import { SortedMap } from "effect-raft"
-import { ChangeDiff } from "../../../src/internal/rehearsal/changeDiff.ts"
-import * as Values from "../../../src/internal/rehearsal/values.ts"
-import * as StateHash from "../../../src/internal/state/hash/stateHash.ts"
-import type { Codec } from "../../fixtures/RehearsedLog.ts"
+import { ChangeDiff } from "../../../../src/internal/rehearsal/values/changeDiff.ts"
+import * as Values from "../../../../src/internal/rehearsal/values/values.ts"
+import * as StateHash from "../../../../src/internal/state/hash/stateHash.ts"
+import type { Codec } from "../../../fixtures/RehearsedLog.ts"
 
 const Row = Schema.Struct({ n: Schema.Int })
 type Row = typeof Row.Type

@@ -1,15 +1,15 @@
 /** Counts what the new migrations of a service do to its data. It reads decoded states, whose schemas mark secrets. */
 import * as Arr from "effect/Array"
 import { memoize } from "effect/Function"
-import { canGrow } from "../schema/ast/shape.ts"
-import type { HostedService } from "../service/definition/hostedService.ts"
-import { describe, type Step, stepsOf } from "../state/migration/step.ts"
+import { canGrow } from "../../schema/ast/shape.ts"
+import type { HostedService } from "../../service/definition/hostedService.ts"
+import { describe, type Step, stepsOf } from "../../state/migration/step.ts"
+import { versionOf } from "../stateFormats.ts"
+import type { Printer } from "../values/printer.ts"
+import type * as Values from "../values/values.ts"
 import { type Edit, forEachEdit } from "./migrationDiff.ts"
-import type { Printer } from "./printer.ts"
-import { versionOf } from "./stateFormats.ts"
 import { fieldIn, fieldsOf, rowsOf, unwrap } from "./stateParts.ts"
 import { StepScope } from "./stepScope.ts"
-import type * as Values from "./values.ts"
 
 /** The rows of all collections at one path, before and after the new migrations. */
 export interface RowCount {

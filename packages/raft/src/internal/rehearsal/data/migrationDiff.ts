@@ -1,11 +1,11 @@
 /** Compares a stored state with its migrated form. It visits only the parts that the steps can have changed. */
 import * as SchemaAST from "effect/SchemaAST"
-import type { Step } from "../state/migration/step.ts"
+import type { Step } from "../../state/migration/step.ts"
+import type { Row } from "../values/rows.ts"
+import * as Values from "../values/values.ts"
 import * as RowMatching from "./rowMatching.ts"
-import type { Row } from "./rows.ts"
 import { type Collection, fieldIn, type Fields, fieldsOf, keysOf, rowsOf, unwrap } from "./stateParts.ts"
 import type { StepScope } from "./stepScope.ts"
-import * as Values from "./values.ts"
 
 type Typed = Values.Typed
 

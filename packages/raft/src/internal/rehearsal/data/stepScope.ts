@@ -1,7 +1,7 @@
 /** Follows the paths of migration steps through a state, to tell which steps may have changed a value. */
 import * as Arr from "effect/Array"
-import { pathOf, type Step } from "../state/migration/step.ts"
-import type { Path } from "../state/snapshot/fieldPath.ts"
+import { pathOf, type Step } from "../../state/migration/step.ts"
+import type { Path } from "../../state/snapshot/fieldPath.ts"
 
 /** A step, and the way from a value to the step's target. The path is empty at the target and inside it. */
 interface Cursor {

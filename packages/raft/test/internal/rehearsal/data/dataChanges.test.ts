@@ -1,11 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { DateTime, HashMap, HashSet, Option, Redacted, Result, Schema } from "effect"
 import { Migration, Replicated, SortedMap, Table } from "effect-raft"
-import { servicesOf } from "../../../src/internal/hosting/serviceNode.ts"
-import * as DataChanges from "../../../src/internal/rehearsal/dataChanges.ts"
-import { Printer } from "../../../src/internal/rehearsal/printer.ts"
-import { transfer } from "../../../src/internal/rehearsal/stateFormats.ts"
-import { service } from "../../fixtures/RehearsedLog.ts"
+import { servicesOf } from "../../../../src/internal/hosting/serviceNode.ts"
+import * as DataChanges from "../../../../src/internal/rehearsal/data/dataChanges.ts"
+import { transfer } from "../../../../src/internal/rehearsal/stateFormats.ts"
+import { Printer } from "../../../../src/internal/rehearsal/values/printer.ts"
+import { service } from "../../../fixtures/RehearsedLog.ts"
 
 const printer = new Printer(() => [])
 
