@@ -7,7 +7,8 @@
 import type { Problem, Report } from "effect-raft/shared/Rehearse"
 import * as Arr from "effect/Array"
 
-const isOfHandler = ({ kind }: Problem) => ["PayloadRejected", "UndeclaredEdit", "NewVersionFails"].includes(kind)
+const isOfHandler = ({ kind }: Problem) =>
+  ["VersionReused", "PayloadRejected", "UndeclaredEdit", "NewVersionFails"].includes(kind)
 
 const lacks = ({ problems }: Report, { service, summary }: Problem) =>
   !problems.some((each) => each.service === service && each.summary === summary)

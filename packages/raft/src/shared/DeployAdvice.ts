@@ -121,6 +121,11 @@ export const alignStepAndHandlers = "Make the migration and the handlers compute
   "to a constant, raise the `version` of each command that writes another value, and let its `previous` handler " +
   "write the constant"
 
+/** For an optional field that one member lacks, while another stores it as `undefined`. */
+export const omitUndefined =
+  "Members tell an absent key from `undefined`. Declare the field with `Schema.optionalKey`, " +
+  "in a step too, and let the handlers omit the key, as in `...note !== undefined && { note }`"
+
 /** For two versions whose states differ before the first command. */
 export const restoreInitialState = "Restore the initial state and the deployed migrations, and write the new value " +
   "with a command. A new migration must turn the old initial state into the new one"

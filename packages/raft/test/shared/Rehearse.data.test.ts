@@ -84,18 +84,37 @@ it.effect("counts the rows that the log adds to the snapshot", () =>
     assert.deepStrictEqual(steps?.map(({ changed, discarded, set }) => [set, changed, discarded]), [[1, 0, 0]])
   }))
 
-it.effect("hides a secret that a step copies into a plain field, and escapes control characters", () =>
+it.effect("hides a secret that a step encodes into a plain field", () =>
   Effect.gen(function*() {
     const Noted = Table.schema(Schema.String, Schema.Struct({ ...User.fields, note: Schema.String }), { indexes: {} })
     const copy = Migration.set(
       "users.note",
       Schema.String,
       { row: User.fields },
-      (row) => `\u202e${Redacted.value(row.token)}`
+      (row) => btoa(Redacted.value(row.token))
     )
     const next = service(Schema.Struct({ users: Noted }), { users: Table.empty(Noted) }, { migrations: [copy] })
     const { steps } = yield* rehearse(release([]), next, [], stored)
-    assert.strictEqual(steps?.[0]?.example, `state.users.note at the key "Ann": nothing becomes "\ufffd<redacted>"`)
+    assert.strictEqual(steps?.[0]?.example, `state.users.note at the key "Ann": nothing becomes "<redacted>"`)
+  }))
+
+it.effect("hides a plain field that a step turns into a secret, and escapes control characters", () =>
+  Effect.gen(function*() {
+    const Secret = Schema.RedactedFromValue(Schema.String)
+    const [row, Hashed] = [{ password: Schema.String }, Schema.Struct({ hash: Secret })]
+    const migrations = [
+      Migration.set("hash", Secret, { row }, ({ password }) => Redacted.make(`${password.length}!`)),
+      Migration.remove("password"),
+      Migration.remove("bio")
+    ]
+    const deployed = service(Schema.Array(Schema.Struct({ ...row, bio: Schema.String })), [])
+    const rows = [{ password: "hunter2", bio: "\u202e" }]
+    const { steps } = yield* rehearse(deployed, service(Schema.Array(Hashed), [], { migrations }), [], rows)
+    assert.deepStrictEqual(steps?.map(({ example }) => example), [
+      `state.hash at the key 0: nothing becomes "<redacted>"`,
+      `state.password at the key 0: "<redacted>" becomes nothing`,
+      `state.bio at the key 0: "\ufffd" becomes nothing`
+    ])
   }))
 
 it.effect("names the step that discards values before it blames a handler", () =>

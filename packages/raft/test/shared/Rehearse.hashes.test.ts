@@ -77,6 +77,7 @@ it.effect("reports a new optional field that a deployed handler fills with undef
   return Effect.map(rehearse(release({}, {}), next, [enable(), call("Order")]), (report) => {
     assert.deepStrictEqual(found(report), ["MigrationDisagrees 1"])
     assert.include(report.problems[0]?.example, "nothing becomes undefined")
+    assert.include(report.problems[0]?.advice, "omit the key")
   })
 })
 
@@ -93,6 +94,9 @@ it.effect.each([
     Shop.toLayer({ row: { n: 5 } }, { Order: ({ row }) => [{ row: change(row) }, undefined] })
   return Effect.map(
     rehearse(release((row) => row), release(edit), [enable(), call("Order")], { row: { n: 0 } }),
-    (report) => assert.deepStrictEqual(found(report), [problem])
+    (report) => {
+      assert.deepStrictEqual(found(report), [problem])
+      assert.match(report.problems[0]?.example ?? "", /state.row.n: 0 becomes (-0|1)$/)
+    }
   )
 })

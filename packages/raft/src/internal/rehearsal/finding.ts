@@ -38,7 +38,8 @@ export type Flaw =
       /** `step` is undefined if several steps may be the cause. */
       KeysCollide: { readonly step: string | undefined }
       StartDiffers: Empty
-      StepDisagrees: { readonly step: string }
+      /** `storesUndefined` says that the two states differ only in whether a key without a value is present. */
+      StepDisagrees: { readonly step: string; readonly storesUndefined: boolean }
       /** `isPrevious` says that the new release has a later version, and keeps this one for the rollout. */
       PayloadRejected: { readonly handler: Handler; readonly isPrevious: boolean }
       Edited: { readonly handler: Handler; readonly isPrevious: boolean }

@@ -43,7 +43,7 @@ const findObstacle = (lockstep: Lockstep): string | undefined => {
 const finalCallsOf = ({ next, old, pairs }: Lockstep): ReadonlyArray<string> => [
   ...next.slots.filter(({ id }) => !old.slots.some((slot) => slot.id === id)).map(({ id }) => `${id} is used`),
   ...pairs.filter(({ isSameFormat }) => !isSameFormat)
-    .map(({ id }) => `${id} stores a field or variant that the deployed state schema lacks`)
+    .map(({ id }) => `${id} stores a field or variant that the deployed state schema lacks, if it has added one`)
 ]
 
 export const judge = (lockstep: Lockstep): Rollback => {

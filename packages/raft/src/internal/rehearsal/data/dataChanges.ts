@@ -10,6 +10,7 @@ import type * as Values from "../values/values.ts"
 import { type Edit, forEachEdit } from "./migrationDiff.ts"
 import { fieldIn, fieldsOf, rowsOf, unwrap } from "./stateParts.ts"
 import { StepScope } from "./stepScope.ts"
+import * as StepSecrets from "./stepSecrets.ts"
 
 /** The rows of all collections at one path, before and after the new migrations. */
 export interface RowCount {
@@ -121,7 +122,8 @@ export const effectsOf = (stored: Version, migrated: Version): ReadonlyArray<Eff
   forEachEdit(typedOf(stored), typedOf(migrated), StepScope.of(all), (edit) => {
     const effects = groupOf(edit.steps)
     effects[edit.kind]++
-    if (effects.example === undefined || gravity[edit.kind] > gravity[effects.example.kind]) effects.example = edit
+    const isGraver = effects.example === undefined || gravity[edit.kind] > gravity[effects.example.kind]
+    if (isGraver) effects.example = StepSecrets.hideIn(edit, all)
   })
   const found = [...groups.values()]
   return all.flatMap((step) =>

@@ -122,7 +122,7 @@ const adviceFor = (flaw: Flaw, facts: ReadonlyArray<Fact>): string => {
     case "StartDiffers":
       return Advice.restoreInitialState
     case "StepDisagrees":
-      return Advice.alignStepAndHandlers
+      return flaw.storesUndefined ? Advice.omitUndefined : Advice.alignStepAndHandlers
     case "VersionReused":
     case "PayloadRejected":
     case "Edited":

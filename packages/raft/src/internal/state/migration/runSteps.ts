@@ -4,7 +4,7 @@ import * as Schema from "effect/Schema"
 import * as Json from "../../../shared/Json.ts"
 import { isExhaustion } from "../../primitives/resourceErrors.ts"
 import { lineOf } from "../../reporting/defects.ts"
-import { mayBeOmitted } from "../../schema/ast/schemaAst.ts"
+import { fieldOf, mayBeOmitted } from "../../schema/ast/schemaAst.ts"
 import { setField, write } from "../../schema/values/strictJson.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
 import * as Path from "../snapshot/fieldPath.ts"
@@ -29,6 +29,7 @@ import {
 import * as StepInputs from "./stepInputs.ts"
 import * as StoredJson from "./storedJson.ts"
 import { changeEach, isNone, isOption, type Keys, printKeys, type Row } from "./storedRows.ts"
+import * as StoredShape from "./storedShape.ts"
 
 /** Every runtime has this function, but the core compiles without the types of any. */
 declare const structuredClone: <A>(value: A) => A
@@ -159,15 +160,17 @@ function* convert(step: ConvertStep, state: unknown, parent: JsonScanner): Readi
 }
 
 /**
- * A variant `None` without fields has the JSON of an empty `Option`, so only a path that ends in `:None` reaches it. A
- * `set` with an optional result or a required input skips it even then: such a step may be deployed on 0.10.0, which
- * skipped it, and must keep its result.
+ * A variant `None` without fields has the JSON of an empty `Option`, so only a path that ends in `:None` reaches it.
+ * 0.10.0 skipped it even then, and a deployed `set` must keep its result. So a `set` reaches it only if the skipped
+ * value would not fit the schema, and the step can run on it and fill the field.
  */
-const reachesNone = (step: FieldStep): boolean => {
+const reachesNone = ({ step, target }: Link): boolean => {
   const last = step.parent.at(-1)
   if (last === undefined || !isNone(last)) return false
   if (step._tag !== "set") return true
-  return !mayBeOmitted(step.schema.ast) && absentIn(step.row, { _tag: "None" }).length === 0
+  const structs = (target && StoredShape.find(target.root, step.parent))?.structs ?? []
+  const fields = structs.flatMap((struct) => fieldOf(struct, step.name) ?? [])
+  return ![step.schema.ast, ...fields].some(mayBeOmitted) && absentIn(step.row, { _tag: "None" }).length === 0
 }
 
 /** Returns the state after one step. Only `convert` replaces it. */
@@ -182,7 +185,7 @@ function* apply(state: unknown, context: Context, source: JsonScanner): Reading<
     if (!supplyParent(step, state, context)) return state
   }
   const change = yield* changeOf(step, state, context)
-  changeEach(state, { path: step.parent, hasGrid, reachesNone: reachesNone(step) }, (row, keys) => {
+  changeEach(state, { path: step.parent, hasGrid, reachesNone: reachesNone(context) }, (row, keys) => {
     try {
       change(row)
     } catch (cause) {

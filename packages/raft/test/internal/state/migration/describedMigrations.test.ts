@@ -24,6 +24,8 @@ it.each<readonly [string, ReadonlyArray<Entry>, ReadonlyArray<Entry>, ReadonlyAr
   ["steps in place of a migrateFrom", [whole], [Migration.all([toCents, remove])], []],
   ["new entries without a name", [whole], [whole, whole, Migration.all([])], []],
   ["a step before a deployed one", [toCents], [remove, toCents], [changed(`it was ${set}, and is now ${removal}`)]],
+  ["a step before a deployed migrateFrom", [whole], [remove, whole], [changed("its `migrateFrom` is now entry 2")]],
+  ["steps in place of the first of two migrateFroms", [whole, whole], [remove, whole], []],
   ["a deleted step", [toCents], [], [changed(`it was ${set}, and is now missing`)]],
   ["a renamed entry", [addFee], [namedFee], [changed(`its name was "set price", and is now "add the fee"`)]],
   ["a new step on the path of a deployed one", [toCents], [toCents, addFee], [shared]],

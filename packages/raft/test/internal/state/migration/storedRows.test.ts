@@ -105,6 +105,13 @@ it.each<readonly [string, Codec, Migration.Migration, before: object, after: obj
     none
   ],
   [
+    "skips None if the state allows the field's absence, as on 0.10.0",
+    TaggedStruct("None", { n: optional }),
+    Migration.set(":None.n", Int, {}, () => 1),
+    none,
+    none
+  ],
+  [
     "skips None for a required input, as on 0.10.0",
     TaggedStruct("None", { n: optional }),
     Migration.set(":None.n", Int, { row: { n: Int } }, ({ n }) => n),
