@@ -96,7 +96,8 @@ export const keepPrevious = (commands: ReadonlyArray<Replacement>): string =>
 export const keepPreviousDue = "Keep the deployed `due` and `onDue` as `previousDue` for a rollout on several nodes"
 
 /** For a deployed entry of `migrations` that has been edited, moved or removed. */
-export const restoreMigration = "Disks and backups may still need the deployed entry. Restore it, and append a new step"
+export const restoreMigration =
+  "Disks and backups may still need the deployed entry. Restore it in its place, and put new steps last"
 
 /** For a new entry of `migrations` with the stored name of another one. `entry` counts from 1. */
 export const nameMigration = (entry: number): string =>
@@ -117,9 +118,12 @@ export const checkStepsFirst = (steps: ReadonlyArray<string>, otherwise: string)
 export const migrationRule = "must give the state that the new handlers compute from the same commands"
 
 /** For a migrated state that differs from the one that the new handlers compute from the same commands. */
-export const alignStepAndHandlers = "Make the migration and the handlers compute the same value. Otherwise migrate " +
-  "to a constant, raise the `version` of each command that writes another value, and let its `previous` handler " +
-  "write the constant"
+export const alignStepAndHandlers = "Make the migration and the handlers compute the same value; a step can read the " +
+  "stored one through `row`. Otherwise migrate to a constant, which discards any stored values, raise the `version` " +
+  "of each command that writes another value, and let its `previous` handler write the constant"
+
+/** For a step that reads the clock or randomness. */
+export const makeStepPure = "Derive the value from the row, or set a constant and backfill the rows with a command"
 
 /** For an optional field that one member lacks, while another stores it as `undefined`. */
 export const omitUndefined =

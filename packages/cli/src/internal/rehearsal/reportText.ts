@@ -7,6 +7,8 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 /** With an indent, a line has at most 100 characters. */
 const line = /\S.{0,93}(?= |$)|\S{94}/gu
 const maxParagraphLines = 4
+/** Advice that names several steps and commands ends with its most important part. */
+const maxAdviceLines = 12
 const maxProblemLines = 20
 const maxRowLines = 8
 const maxStepLines = 12
@@ -16,10 +18,10 @@ const maxNameLength = 120
 
 type Lines = ReadonlyArray<string>
 
-const paragraph = (text: string, prefix = ""): Lines => {
+const paragraph = (text: string, prefix = "", maxLines = maxParagraphLines): Lines => {
   const all: Lines = escaped(oneLine(text)).trim().match(line) ?? []
-  const kept = all.slice(0, maxParagraphLines).join(`\n${" ".repeat(prefix.length)}`)
-  return `${prefix}${kept}${all.length > maxParagraphLines ? "…" : ""}`.split("\n")
+  const kept = all.slice(0, maxLines).join(`\n${" ".repeat(prefix.length)}`)
+  return `${prefix}${kept}${all.length > maxLines ? "…" : ""}`.split("\n")
 }
 
 /** Keeps the first items that fit, and counts the others. `remarkOn` adds what matters about those from an index on. */
@@ -34,13 +36,24 @@ const within = (maxLines: number, items: ReadonlyArray<Lines>, remarkOn = (_firs
   return lines
 }
 
-const problem = ({ advice, count, example, service, summary }: Report["problems"][number], index: number): Lines => [
+type Problems = Report["problems"]
+
+const adviceAt = (index: number, advice: string, all: Problems): string => {
+  const first = all.findIndex((each) => each.advice === advice)
+  return first < index ? `The advice for problem ${first + 1} applies.` : advice
+}
+
+const problem = (
+  { advice, count, example, service, summary }: Problems[number],
+  index: number,
+  all: Problems
+): Lines => [
   ...paragraph(
     `${summary.includes(service) ? "" : `${service}: `}${summary} (${FormatUnits.of(count, "case", "cases")})`,
     `${index + 1}. `
   ),
   ...example === "" ? [] : paragraph(`Example: ${example}`, "   "),
-  ...paragraph(advice, "   ")
+  ...paragraph(adviceAt(index, advice, all), "   ", maxAdviceLines)
 ]
 
 const comparison = (compared: Report["compared"]): string => {
@@ -102,11 +115,19 @@ const verdictOn = ({ isPossible, reason }: Report["rollback"]): string => {
   return reason === undefined ? "The deploy rolls back." : `The deploy rolls back ${reason}.`
 }
 
+/** A step may discard data on purpose, so that is no problem. But a reader may stop after the first line. */
+const headlineOf = (problems: Problems, steps: Steps): string => {
+  if (problems.length > 0) return `Found ${FormatUnits.of(problems.length, "problem", "problems")}:`
+  const discarded = Number.sumAll(steps.map((each) => each.discarded))
+  if (discarded === 0) return "Found no problems."
+  return `Found no problems. The new steps discard ${FormatUnits.of(discarded, "value or row", "values or rows")}.`
+}
+
 export const report = (
   { compared, problems, restoreMillis, rollback, rows = [], steps = [], unchecked }: Report
 ): string =>
   [
-    problems.length === 0 ? "Found no problems." : `Found ${FormatUnits.of(problems.length, "problem", "problems")}:`,
+    headlineOf(problems, steps),
     ...within(maxProblemLines, problems.map(problem)),
     "",
     ...dataOf(rows, steps),

@@ -73,6 +73,11 @@ describe("the data", () => {
     ])
   })
 
+  it("is mentioned in the first line if the steps discard some", () => {
+    const report = ReportText.report({ ...clean, steps: [step("remove", 2)] })
+    assert.strictEqual(report.split("\n")[0], "Found no problems. The new steps discard 2 values or rows.")
+  })
+
   it("adds nothing to a deploy without new steps", () => {
     assert.strictEqual(ReportText.report({ ...clean, rows: [], steps: [] }), ReportText.report(clean))
     assert.notInclude(ReportText.report(clean), "steps")
@@ -94,6 +99,19 @@ describe("the data", () => {
   it("keeps the counts after a long name", () => {
     assert.match(ReportText.report({ ...clean, steps: [step("a step ".repeat(200), 77)] }), /77\sdiscarded/)
   })
+})
+
+it("prints long advice whole, and only once", () => {
+  const advice = `${"Check this step. ".repeat(50)}Keep \`previous\``
+  const problems = ["A", "B"].map((summary) => ({ kind: "", service: "", summary, count: 1, example: "", advice }))
+  const report = ReportText.report({
+    problems,
+    rollback: { isPossible: true },
+    restoreMillis: 0,
+    compared: [],
+    unchecked: []
+  })
+  assert.include(report, "`previous`\n2. B (1 case)\n   The advice for problem 1 applies.")
 })
 
 it("shows a percentage only if the total is known", () => {

@@ -21,10 +21,10 @@ const kinds: Readonly<Record<Flaw["_tag"], string>> = {
   ServiceRemoved: "Incompatible",
   NodeStops: "Incompatible",
   EntryChanged: "MigrationChanged",
+  PartialStep: "PartialStep",
   Unreadable: "RestoreFails",
   Unrestored: "RestoreFails",
   KeysCollide: "KeysCollide",
-  PartialStep: "PartialStep",
   IndexThrows: "IndexThrows",
   InvalidRows: "InvalidRows",
   Duplicates: "Duplicates",
@@ -94,6 +94,13 @@ export const summaryOf = (flaw: Flaw): string => {
   }
 }
 
+const disagreementAdvice = (flaw: Extract<Flaw, { _tag: "StepDisagrees" }>, facts: ReadonlyArray<Fact>): string => {
+  const impure = facts.flatMap((each) => each._tag === "NewSteps" && each.service === flaw.service ? each.impure : [])
+  const [, call] = impure.find(([step]) => flaw.step.includes(step)) ?? []
+  if (call !== undefined) return `The step calls ${call}, so each member gets another result. ${Advice.makeStepPure}`
+  return flaw.storesUndefined ? Advice.omitUndefined : Advice.alignStepAndHandlers
+}
+
 const adviceFor = (flaw: Flaw, facts: ReadonlyArray<Fact>): string => {
   switch (flaw._tag) {
     case "ServiceRemoved":
@@ -122,7 +129,7 @@ const adviceFor = (flaw: Flaw, facts: ReadonlyArray<Fact>): string => {
     case "StartDiffers":
       return Advice.restoreInitialState
     case "StepDisagrees":
-      return flaw.storesUndefined ? Advice.omitUndefined : Advice.alignStepAndHandlers
+      return disagreementAdvice(flaw, facts)
     case "VersionReused":
     case "PayloadRejected":
     case "Edited":

@@ -7,6 +7,7 @@
 import * as Arr from "effect/Array"
 import type * as Schema from "effect/Schema"
 import * as Checksum from "../../../shared/Checksum.ts"
+import { makeStepPure } from "../../../shared/DeployAdvice.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { KeptState } from "../../../StateMachine.ts"
 import type { Conflict } from "../../machine/migrationConflict.ts"
@@ -144,7 +145,7 @@ const report = (id: string, earlier: ReadonlyArray<Migration>, version: number, 
     if (impure === undefined) continue
     source.warnings.push(
       `${call} of ${id} calls ${impure}, so its result can differ between nodes, and at each restart until the next ` +
-        "snapshot. Derive the value from the row, or set a constant and backfill the rows with a command"
+        `snapshot. ${makeStepPure}`
     )
   }
 }

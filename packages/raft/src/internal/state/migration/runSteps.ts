@@ -164,7 +164,7 @@ function* convert(step: ConvertStep, state: unknown, parent: JsonScanner): Readi
  * 0.10.0 skipped it even then, and a deployed `set` must keep its result. So a `set` reaches it only if the skipped
  * value would not fit the schema, and the step can run on it and fill the field.
  */
-const reachesNone = ({ step, target }: Link): boolean => {
+const reachesNone = (step: FieldStep, { target }: Link): boolean => {
   const last = step.parent.at(-1)
   if (last === undefined || !isNone(last)) return false
   if (step._tag !== "set") return true
@@ -185,7 +185,7 @@ function* apply(state: unknown, context: Context, source: JsonScanner): Reading<
     if (!supplyParent(step, state, context)) return state
   }
   const change = yield* changeOf(step, state, context)
-  changeEach(state, { path: step.parent, hasGrid, reachesNone: reachesNone(context) }, (row, keys) => {
+  changeEach(state, { path: step.parent, hasGrid, reachesNone: reachesNone(step, context) }, (row, keys) => {
     try {
       change(row)
     } catch (cause) {

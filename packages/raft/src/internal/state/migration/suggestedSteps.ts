@@ -1,11 +1,10 @@
 /** Prints the entry of `migrations` that fixes the mismatches of a stored state. It never prints a stored value. */
-import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { lineOf } from "../../reporting/defects.ts"
 import { UnknownField } from "../../schema/codec/parsers/strictDecoder.ts"
-import { succeeds } from "../normalize/roundTripCheck.ts"
 import { print } from "../snapshot/fieldPath.ts"
 import { formsOf, isRequired, type Mismatch, mismatchesOf } from "../snapshot/schemaMismatch.ts"
+import { accepts } from "./probeInputs.ts"
 
 type AST = SchemaAST.AST
 
@@ -14,9 +13,6 @@ const maxSteps = 20
 
 /** The depth to which an example fills nested structs. */
 const maxDepth = 4
-
-const accepts = (type: AST, json: unknown): boolean =>
-  succeeds(Schema.decodeUnknownSync(Schema.make<Schema.Codec<unknown, unknown>>(type)), json)
 
 /** Returns simple JSON that the type accepts, or undefined if none is found. */
 const exampleOf = (type: AST, depth = 0): unknown => {
@@ -110,7 +106,8 @@ export const explainMismatch = (error: unknown): string => {
     : "the snapshot does not match the state schema"
   const mismatches = mismatchesOf(error).slice(0, maxSteps)
   const remedy = mismatches.length === 0
-    ? "append a `Migration.set` or a `Migration.convert` to `migrations`"
+    ? "append a `Migration.set` or a `Migration.convert` to `migrations`. For a renamed variant, `set` the path " +
+      `"FIELD:OldTag._tag"`
     : `append to \`migrations\`: ${entryFor(mismatches)}`
   return `${what}. If a newer version wrote it, start that version. Otherwise ${remedy}. Cause: ${lineOf(error)}`
 }

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Random, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import { withoutNode } from "../../../../src/internal/clocks/calendar.ts"
+import { Calendar, withoutNode } from "../../../../src/internal/clocks/calendar.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
 import { capabilities } from "../../../../src/internal/service/legacy/capabilities.ts"
 import { DueHandlers, type Options } from "../../../../src/internal/service/machine/dueHandlers.ts"
@@ -181,11 +181,8 @@ it("only the version that the log names runs, even for an unchanged state", () =
 })
 
 it("a service with dates receives dates, and reports cluster times", () => {
-  const calendar = {
-    source: { ...withoutNode, logged: { index: 1, offset: 5000, floor: 0 } },
-    serviceOf: () => undefined,
-    unconverted: new Set<string>()
-  }
+  const calendar = new Calendar(() => undefined)
+  calendar.connect({ ...withoutNode, logged: { index: 1, offset: 5000, floor: 0 } })
   const handlers = handlersOf({ calendar, onDue: (state, now) => [first(state), now] })
   assert.deepEqual([handlers.dueOf([5010], agreed), handlers.nextUsefulCall, handlers.overdueAt(100)], [10, 10, 90])
   assert.deepEqual(handlers.change([5010], 100, agreed), [5010, 5100])

@@ -9,12 +9,15 @@ const toCents = Migration.set("price", Schema.Int, reads, ({ price }) => price *
 const reformatted = Migration.set("price", Schema.Int, reads, (row) => 100 * row.price)
 const addFee = Migration.set("price", Schema.Int, reads, ({ price }) => price + 30)
 const namedFee = Migration.all([addFee], { name: "add the fee" })
+const scale = (factor: number) => Migration.set("price", Schema.Int, reads, ({ price }) => price * factor)
+const random = Migration.set("id", Schema.Finite, {}, () => Math.random())
 const remove = Migration.remove("views")
 const whole = Replicated.migrateFrom(Schema.Int, (state) => state)
 
 const changed = (change: string) => ({ _tag: "Changed", entry: 1, change })
 const [set, removal] = [`Migration.set("price", …)`, `Migration.remove("views")`]
 const shared = { _tag: "SharedName", entry: 2, earlier: 1, name: "set price" }
+const otherResult = changed(`${set} now has another result for {"row":{"price":1234},"state":{}}`)
 const swapped = changed(`its ${set} is now entry 2`)
 
 it.each<readonly [string, ReadonlyArray<Entry>, ReadonlyArray<Entry>, ReadonlyArray<object>]>([
@@ -33,6 +36,9 @@ it.each<readonly [string, ReadonlyArray<Entry>, ReadonlyArray<Entry>, ReadonlyAr
   ["two deployed steps on one path", [toCents, addFee], [toCents, addFee], []],
   ["a named step on the path of a deployed one", [toCents], [toCents, namedFee], []],
   ["a new step before a deployed one on its path", [toCents], [addFee, toCents], [swapped]],
+  ["a swap of two steps from one helper", [scale(100)], [scale(2), scale(100)], [otherResult]],
+  ["an edited factor", [scale(100)], [scale(10)], [otherResult]],
+  ["no edit of a random step", [random], [random], []],
   ["a name for the wrong one of the two", [toCents], [addFee, Migration.all([toCents], { name: "new" })], [swapped]]
 ])("compares the lists after %s", (_, deployed, next, findings) => {
   assert.deepEqual<unknown>(compareEntries(deployed.map(describeMigration), next.map(describeMigration)), findings)
