@@ -21,7 +21,7 @@ export const hideIn = (edit: Edit, steps: ReadonlyArray<Step>): Edit => {
   const isDerived = edit.steps.some((step) => step._tag === "set" && readsSecret(step) && !hasSecret(step.schema.ast))
   const isSource = steps.some((step) =>
     step._tag === "set" && (readsSecret(step) || hasSecret(step.schema.ast)) &&
-    inputsOf(step).some(([name]) => edit.path.endsWith(`.${name}`))
+    inputsOf(step).some(([name]) => `${edit.path}.`.includes(`.${name}.`))
   )
   return isDerived || isSource ? { ...edit, was: hidden(edit.was), is: hidden(edit.is) } : edit
 }

@@ -10,10 +10,12 @@ type AST = SchemaAST.AST
 /** Bounds the work for a recursive or a very wide schema. */
 const [maxDepth, maxParts] = [8, 2000]
 
+const uuid = "123e4567-e89b-42d3-a456-426614174000"
+
 /** Zero, one and empty text would hide the difference between most conversions, so they come last. */
 const scalarSets: ReadonlyArray<ReadonlyArray<unknown>> = [
-  [1234, 7, " Ab c-D ", "Ann@Example.com", true, "2001-02-03T04:05:06.789Z", "1234", 1],
-  [3, "x", false, "1999-12-31T23:59:59.000Z", "3", 0]
+  [1234, 7, " Ab c-D ", "Ann@Example.com", true, "2001-02-03T04:05:06.789Z", "1234", 1, uuid],
+  [3, "x", false, "1999-12-31T23:59:59.000Z", "3", 0, uuid]
 ]
 
 export const accepts = (type: AST, json: unknown): boolean =>

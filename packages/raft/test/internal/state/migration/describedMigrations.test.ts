@@ -17,7 +17,6 @@ const whole = Replicated.migrateFrom(Schema.Int, (state) => state)
 const changed = (change: string) => ({ _tag: "Changed", entry: 1, change })
 const [set, removal] = [`Migration.set("price", …)`, `Migration.remove("views")`]
 const shared = { _tag: "SharedName", entry: 2, earlier: 1, name: "set price" }
-const otherResult = changed(`${set} now has another result for {"row":{"price":1234},"state":{}}`)
 const swapped = changed(`its ${set} is now entry 2`)
 
 it.each<readonly [string, ReadonlyArray<Entry>, ReadonlyArray<Entry>, ReadonlyArray<object>]>([
@@ -29,6 +28,12 @@ it.each<readonly [string, ReadonlyArray<Entry>, ReadonlyArray<Entry>, ReadonlyAr
   ["a step before a deployed one", [toCents], [remove, toCents], [changed(`it was ${set}, and is now ${removal}`)]],
   ["a step before a deployed migrateFrom", [whole], [remove, whole], [changed("its `migrateFrom` is now entry 2")]],
   ["steps in place of the first of two migrateFroms", [whole, whole], [remove, whole], []],
+  [
+    "steps in place of a migrateFrom, and a new one",
+    [whole],
+    [remove, Replicated.migrateFrom(Schema.String, Number)],
+    []
+  ],
   ["a deleted step", [toCents], [], [changed(`it was ${set}, and is now missing`)]],
   ["a renamed entry", [addFee], [namedFee], [changed(`its name was "set price", and is now "add the fee"`)]],
   ["a new step on the path of a deployed one", [toCents], [toCents, addFee], [shared]],
@@ -36,8 +41,8 @@ it.each<readonly [string, ReadonlyArray<Entry>, ReadonlyArray<Entry>, ReadonlyAr
   ["two deployed steps on one path", [toCents, addFee], [toCents, addFee], []],
   ["a named step on the path of a deployed one", [toCents], [toCents, namedFee], []],
   ["a new step before a deployed one on its path", [toCents], [addFee, toCents], [swapped]],
-  ["a swap of two steps from one helper", [scale(100)], [scale(2), scale(100)], [otherResult]],
-  ["an edited factor", [scale(100)], [scale(10)], [otherResult]],
+  ["a swap of two steps from one helper", [scale(100)], [scale(2), scale(100)], [swapped]],
+  ["a new step from the same helper", [scale(100)], [scale(100), scale(2)], [shared]],
   ["no edit of a random step", [random], [random], []],
   ["a name for the wrong one of the two", [toCents], [addFee, Migration.all([toCents], { name: "new" })], [swapped]]
 ])("compares the lists after %s", (_, deployed, next, findings) => {
