@@ -1,7 +1,9 @@
-# Three nodes on Kubernetes 1.26 or later. Push the Dockerfile's image to a registry that the cluster can pull from,
-# and set `image` below. Then:
+# Three nodes and a nightly backup, on Kubernetes 1.27 or later with at least three worker machines. On a smaller
+# cluster, delete the `minDomains` line. Push the Dockerfile's image to a registry that the cluster can pull from, and
+# set `image` below, in both places. Then:
 #
 #     kubectl create secret generic jobs --from-literal=RAFT_TCP_SECRET="$(openssl rand -base64 32)"
+#     kubectl apply -f kubernetes-backup-claim.yaml
 #     kubectl apply -f kubernetes.yaml
 #     kubectl exec jobs-0 -- npx effect-raft status
 #
@@ -10,17 +12,22 @@
 #
 # Start an update only while every pod is ready. A rollout restarts the pods from the last to the first, and waits only
 # for those that it has already updated, unless the MaxUnavailableStatefulSet feature gate is on. If jobs-0 is down, it
-# still restarts jobs-2 and then jobs-1, and the cluster has no quorum during each restart:
+# still restarts jobs-2 and then jobs-1, and the cluster has no quorum during each restart. A pod that is
+# terminating still counts as `Ready`, so wait for the disruption budget, which allows one disruption once all pods run:
 #
-#     kubectl wait --for=condition=Ready pod -l app=jobs && kubectl apply -f kubernetes.yaml
+#     kubectl wait pdb/jobs --for=jsonpath='{.status.disruptionsAllowed}'=1 --timeout=5m &&
+#       kubectl apply -f kubernetes.yaml
 #
 # A node's ID is its pod's name plus a suffix that is created with the volume. A pod refuses another pod's volume, or a
 # clone of it, so keep the StatefulSet's name. The membership follows RAFT_PEERS:
 #
 # - A pod that loses its volume replaces its old member, and becomes ready after that.
-# - To grow, add the new pods to RAFT_PEERS and raise `replicas`, in one apply.
-# - To shrink, shorten RAFT_PEERS first. Once `status` shows the unlisted pods as learners, lower `replicas`. Going from
-#   three pods to one in a single apply loses the quorum until `replicas` is 3 again.
+# - To grow, add the new pods to RAFT_PEERS and raise `replicas` and `minAvailable`, in one apply. Five pods need at
+#   least four machines, or a drain cannot finish.
+# - To shrink, shorten RAFT_PEERS first. Once `status` shows the unlisted pods as learners, lower `replicas` and
+#   `minAvailable`. Going from three pods to one in a single apply loses the quorum until `replicas` is 3 again.
+#
+# kubernetes-restore.yaml has the steps that restore a backup.
 
 # A headless Service, so that nodes resolve each other by pod name, even while they are not ready or are terminating.
 apiVersion: v1
@@ -50,11 +57,12 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
       # Covers the `preStop` hook and the node's shutdown.
       terminationGracePeriodSeconds: 60
-      # Spreads the pods over the machines that they can run on. `Honor` excludes tainted machines, such as the control
-      # plane, which would leave the third pod pending beside two workers. With fewer than three machines, also during a
-      # drain, two pods share a machine, and the cluster has no quorum while that machine is down.
+      # Gives each of three pods its own machine. `Honor` excludes tainted machines, such as the control plane.
       topologySpreadConstraints:
         - maxSkew: 1
+          # A drained pod waits for a free machine. Otherwise it would join another pod and stay there, and the loss of
+          # that machine would stop the cluster. With one or two machines, delete the next line, or pods stay pending.
+          minDomains: 3
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
           nodeTaintsPolicy: Honor
@@ -63,10 +71,17 @@ spec:
         - name: node
           image: jobs:1
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+          # Raise the memory with the size of your state. There is no CPU limit, because throttling delays heartbeats.
+          resources: { requests: { cpu: 500m, memory: 512Mi } }
           envFrom: [{ secretRef: { name: jobs } }]
           env:
             - { name: RAFT_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: RAFT_PEERS, value: "jobs-0=jobs-0.jobs:7101,jobs-1=jobs-1.jobs:7101,jobs-2=jobs-2.jobs:7101" }
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            # Clients learn these addresses from the nodes, so the addresses must also resolve in other namespaces.
+            - name: RAFT_PEERS
+              value: "jobs-0=jobs-0.jobs.$(NAMESPACE).svc:7101,\
+                jobs-1=jobs-1.jobs.$(NAMESPACE).svc:7101,\
+                jobs-2=jobs-2.jobs.$(NAMESPACE).svc:7101"
             # In an existing cluster, turn this on in a rollout that changes neither RAFT_PEERS nor `replicas`.
             - { name: RAFT_AUTO_MEMBERSHIP, value: "true" }
           readinessProbe: { httpGet: { path: /ready, port: 8080 }, timeoutSeconds: 5 }
@@ -80,8 +95,38 @@ spec:
       # With SQL, allow 3 GiB plus 12 times the database. On a smaller volume, point-in-time recovery reaches less far.
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
 ---
-# Draining a machine evicts at most one pod at a time. A rollout ignores this budget.
+# Draining a machine evicts at most one pod at a time. A rollout ignores this budget. Keep `minAvailable` one below
+# `replicas`. `maxUnavailable` would follow `kubectl scale`, which removes no voter, and let a drain take the quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: jobs }
-spec: { maxUnavailable: 1, selector: { matchLabels: { app: jobs } } }
+spec: { minAvailable: 2, selector: { matchLabels: { app: jobs } } }
+---
+# A backup at 03:15 every night. It deletes all but the last 14, and only once the new one is complete and verified.
+# To take one now, run `kubectl create job backup-now --from=cronjob/jobs-backup`.
+apiVersion: batch/v1
+kind: CronJob
+metadata: { name: jobs-backup }
+spec:
+  schedule: "15 3 * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      # Ends a backup that hangs, which would block all later ones.
+      activeDeadlineSeconds: 3600
+      template:
+        # Not `app: jobs`, which the Services, the budget and the spread constraint select.
+        metadata: { labels: { app: jobs-backup } }
+        spec:
+          restartPolicy: Never
+          securityContext:
+            { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
+          containers:
+            - name: backup
+              image: jobs:1
+              command: [npx, effect-raft, backup, "/backups/jobs-{time}.backup", --keep, "14", --nodes, "jobs:7101"]
+              securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+              resources: { requests: { cpu: 100m, memory: 256Mi } }
+              envFrom: [{ secretRef: { name: jobs } }]
+              volumeMounts: [{ name: backups, mountPath: /backups }]
+          volumes: [{ name: backups, persistentVolumeClaim: { claimName: jobs-backups } }]

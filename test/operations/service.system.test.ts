@@ -100,13 +100,13 @@ const enqueue = ({ JOBS_PORT }: Settings) =>
 /** The settings that Kubernetes gives the nodes, with local addresses. */
 const onKubernetes = Effect.gen(function*() {
   const [, name = "", names = ""] =
-    /kind: StatefulSet\nmetadata: \{ name: (\w+) \}[^]*RAFT_PEERS, value: "(.*?)"/.exec(pods) ?? []
-  const members = names.split(",").map((member) => member.split("="))
+    /kind: StatefulSet\nmetadata: \{ name: (\w+) \}[^]*RAFT_PEERS\s+value: "([^"]*)"/.exec(pods) ?? []
+  const members = names.split(/,\\\s+/).map((member) => member.split("="))
   const ports = yield* freePorts(2 * members.length)
   const here = members.map(([id], index) => `${id}=127.0.0.1:${ports[index]}`).join()
   return yield* Effect.forEach(members, ([id, address], index) =>
     Effect.gen(function*() {
-      assert.deepStrictEqual([id, address], [`${name}-${index}`, `${name}-${index}.${name}:7101`])
+      assert.deepStrictEqual([id, address], [`${name}-${index}`, `${name}-${index}.${name}.$(NAMESPACE).svc:7101`])
       return {
         RAFT_ID: id ?? "",
         RAFT_PEERS: here,
@@ -171,14 +171,20 @@ describe("the deployment files", () => {
       assert.match(members, /jobs-0-\w+ +\S+ +yes/)
     }).pipe(Effect.scoped))
 
-  it("the Kubernetes pods outlive a DNS cache, fit on two workers, and have room for the archive", () => {
+  it("the Kubernetes pods outlive a DNS cache and have room for the archive", () => {
     const numberAt = (pattern: RegExp) => Number(pattern.exec(pods)?.[1])
     const pause = numberAt(/preStop: .*\[sleep, "(\d+)"\]/)
     assert.isAtLeast(pause, 30)
     assert.isAtLeast(numberAt(/terminationGracePeriodSeconds: (\d+)/), pause + 10)
-    assert.include(pods, "nodeTaintsPolicy: Honor")
     // The archive's default budget is at least 2 GiB.
     assert.isAbove(numberAt(/storage: (\d+)Gi/), 3)
+  })
+
+  it("a drain leaves each Kubernetes pod its own machine, and evicts one pod at a time", () => {
+    const replicas = Number(/^ {2}replicas: (\d+)/m.exec(pods)?.[1])
+    assert.include(pods, ` minDomains: ${replicas}\n`)
+    assert.include(pods, "nodeTaintsPolicy: Honor")
+    assert.include(pods, `{ minAvailable: ${replicas - 1},`)
   })
 
   it("systemd accepts the unit", ({ skip }) => {

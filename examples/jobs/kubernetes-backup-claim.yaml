@@ -1,0 +1,6 @@
+# The volume of the nightly backups in kubernetes.yaml. It has its own file, so that `kubectl delete -f kubernetes.yaml`
+# leaves the backups. Allow 15 times the size of one backup, and also keep a copy outside the Kubernetes cluster.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: { name: jobs-backups }
+spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
