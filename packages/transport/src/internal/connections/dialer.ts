@@ -26,6 +26,7 @@ import type { TcpOptions } from "../../TcpOptions.ts"
 import type { Credentials } from "../tls/credentials.ts"
 import type { Connections } from "./connectionPool.ts"
 import { Conversation, type Ending, endingOf, Lost, type NodeContext } from "./conversation.ts"
+import { lookup } from "./hostLookup.ts"
 import type { TransportLog } from "./transportLog.ts"
 
 /**
@@ -223,10 +224,11 @@ const open = (
   location: Address | SocketFile,
   credentials: Credentials | undefined
 ): readonly [socket: Net.Socket, ready: string] => {
-  if (credentials === undefined) return [Net.connect({ ...location, noDelay: true }), "connect"]
+  if (credentials === undefined) return [Net.connect({ ...location, lookup, noDelay: true }), "connect"]
   const secureContext = credentials.current.context
   const options = {
     ...location,
+    lookup,
     secureContext,
     // Set explicitly, because the default depends on the NODE_TLS_REJECT_UNAUTHORIZED environment variable.
     rejectUnauthorized: true,

@@ -77,6 +77,19 @@ describe("a node whose own host name does not resolve", () => {
     }))
 })
 
+it.live("a dial that has timed out starts no second lookup of the same name", () =>
+  Effect.gen(function*() {
+    yield* dnsWith(new Set())
+    const client = yield* startNodeM({ handshakeTimeout: 10 }, { isClient: true })
+    const pending: Array<(error: Error) => void> = []
+    Object.assign(dns, {
+      lookup: (_name: string, _options: unknown, done: (error: Error) => void) => pending.push(done)
+    })
+    for (let dials = 0; dials < 3; dials++) yield* Effect.flip(client.dial!({ address: "slow.example:1" }))
+    for (const done of pending) done(new Error("no reply"))
+    assert.lengthOf(pending, 1)
+  }))
+
 describe("a node that listens only on loopback", () => {
   const warningsOf = (lines: ReadonlyArray<string>) => lines.filter((line) => /^(only|no auth)/.test(line))
 
