@@ -1,6 +1,6 @@
 /** Whether the first peer creates a cluster on an empty volume, with its peers on an in-memory network. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Logger } from "effect"
 import { Transport } from "effect-raft/Transport"
 import * as TestNodes from "../../../raft/test/clusters/TestNodes.ts"
 import { temporaryDirectory } from "../../../storage/test/temporaryDirectory.ts"
@@ -35,4 +35,13 @@ it.effect("waits for a peer that starts late", () =>
     yield* yield* TestNodes.result(Effect.sleep("10 seconds"))
     yield* nodes.start("n3")
     assert.deepStrictEqual(yield* yield* TestNodes.result(Fiber.join(creating)), ["n1", "n2", "n3"])
+  }))
+
+it.effect("names `replicas` first while it waits for its peers", () =>
+  Effect.gen(function*() {
+    const lines: Array<string> = []
+    const logger = Logger.layer([Logger.make(({ message }) => void lines.push(`${message}`))])
+    yield* Effect.forkChild(Effect.provide(initialMembers(yield* TestNodes.make({ ids: [] })), logger))
+    yield* yield* TestNodes.result(Effect.sleep("15 seconds"))
+    assert.match(lines.join("\n"), /`replicas`.*`podManagementPolicy/)
   }))

@@ -43,6 +43,7 @@ const faultOfAddress = (address: string, id: string, options: Options) =>
 /** The leader of the cluster that the node's data is from. An empty node accepts the only cluster among its peers. */
 const leaderAmong = (
   contacts: ReadonlyArray<Contact>,
+  self: string,
   own: Membership.Membership,
   { peers }: Options
 ): Result.Result<Operator.RemoteNode, JoinStage> => {
@@ -52,7 +53,12 @@ const leaderAmong = (
   const origins = new Set(related.flatMap(({ membership }) => membership.origin ?? []))
   if (origins.size > 1) return Result.fail(JoinStage.SeveralClusters())
   const contact = related.find(({ id, leader }) => id === leader) ?? related.find(({ leader }) => leader !== undefined)
-  if (contact?.leader !== undefined) return Result.succeed(contact.operator.node(contact.leader))
+  if (contact?.leader !== undefined) {
+    // A predecessor can lead over its open connections, while its address already leads to this node.
+    const running = predecessorsOf(contact.membership.members, self).find(({ id }) => id === contact.leader)
+    if (running !== undefined) return Result.fail(JoinStage.NameInUse({ by: running.id }))
+    return Result.succeed(contact.operator.node(contact.leader))
+  }
   if (contacts.some(({ leader, membership }) => leader !== undefined && membership.origin !== undefined)) {
     return Result.fail(JoinStage.ForeignData())
   }
@@ -88,7 +94,7 @@ export const run = Effect.fnUntraced(
     const results = yield* Effect.forEach(peers, (peer) => probe(peer.address, options), { concurrency: 8 })
     const contacts = results.flatMap((result) => Result.isSuccess(result) ? [result.success] : [])
     if (address === undefined) yield* handOverIfMoved(contacts, options)
-    const leader = leaderAmong(contacts, membership, options)
+    const leader = leaderAmong(contacts, id, membership, options)
     if (Result.isFailure(leader)) return leader.failure
     const view = yield* LeaderView.of(leader.success, electionTimeout)
     if (view === undefined) return JoinStage.Changing()

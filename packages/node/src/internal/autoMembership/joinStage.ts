@@ -31,10 +31,13 @@ const describeNoLeader = ({ silent, unlisted }: Data.TaggedEnum.Value<JoinStage,
     return `RAFT_PEERS omits the voters ${unlisted.join(", ")}. If they were stopped, start them again with their ` +
       "volumes and this list (restore `replicas`), and stop them once they are learners"
   }
-  const start = silent.length === 0 ? "" : `, and there is no response from ${silent.join(", ")}. ` +
-    "A StatefulSet needs `podManagementPolicy: Parallel` to start them while this pod waits. " +
+  if (silent.length === 0) {
+    return "no peer has a leader. If most voters have lost their volumes, see `effect-raft recover`"
+  }
+  // A recovery can give up writes that a stopped peer still has, so it is not advised yet.
+  return `no peer has a leader, and there is no response from ${silent.join(", ")}. ` +
+    "A StatefulSet starts them only if `replicas` covers the list, with `podManagementPolicy: Parallel`. " +
     "If their addresses have changed, restart them with this list"
-  return `no peer has a leader${start}. If most voters have lost their volumes, see \`effect-raft recover\``
 }
 
 /** Whether the description has the remedy for scaling down in one step. */

@@ -117,6 +117,23 @@ it.effect("replaces a silent predecessor, and records why", () =>
     assert.include(history.map(({ message }) => message).join(), `${id} asks to replace n3`)
   }))
 
+it.effect("names a predecessor that still leads, although no request reaches it", () =>
+  Effect.gen(function*() {
+    const nodes = yield* TestNodes.make()
+    const leader = yield* nodes.awaitLeader
+    const id = `${leader.id}-0000000a`
+    yield* nodes.start(id)
+    yield* TestClock.adjust("1 second")
+    const peers = peersOf("n1", "n2", "n3").map((peer) => peer.id === leader.id ? { ...peer, address: id } : peer)
+    const join: typeof nodes.network.join = (self, receive) =>
+      Effect.map(nodes.network.join(self, receive), (connection) => {
+        const notes = connection.notes!
+        const send: typeof notes.send = (to, note) => to !== leader.id && notes.send(to, note)
+        return { ...connection, notes: { ...notes, send } }
+      })
+    assert.deepStrictEqual(yield* finish(attempt(nodes, id, peers, { join })), JoinStage.NameInUse({ by: leader.id }))
+  }))
+
 it.effect("hands over its leadership only if it is unlisted, and has left its stored address", () =>
   Effect.gen(function*() {
     const nodes = yield* TestNodes.make()

@@ -10,6 +10,7 @@ it("backs off while no leader exists, but not while it waits for its turn", () =
 
 it("gives the remedy for each cause of a missing leader", () => {
   assert.match(describe(JoinStage.NoLeader({ silent: [], unlisted: ["b", "c"] })), /b, c\..*restore `replicas`/)
-  assert.match(describe(JoinStage.NoLeader({ silent: ["b"], unlisted: [] })), /from b\..*Parallel/)
+  assert.match(describe(JoinStage.NoLeader({ silent: ["b"], unlisted: [] })), /from b\..*`replicas`.*Parallel/)
+  assert.notInclude(describe(JoinStage.NoLeader({ silent: ["b"], unlisted: [] })), "effect-raft recover")
   assert.include(describe(JoinStage.NoLeader({ silent: [], unlisted: [] })), "effect-raft recover")
 })
