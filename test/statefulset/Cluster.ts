@@ -43,7 +43,7 @@ export class Cluster extends StatefulSet {
 
   *until(what: string, holds: () => boolean, step?: number) {
     if (yield* this.reaches(holds, 120, step)) return
-    const waiting = [...this.pods.values()].filter(({ pod }) => !this.isReady(pod))
+    const waiting = [...this.pods.values()].filter(({ pod }) => !this.isServing(pod))
       .map(({ container, pod }) => `${pod} is not ready: ${container?.log.at(-1)}`)
     assert.fail([`expected ${what}, but found ${this.members}, led by ${this.leader?.pod}`, ...waiting].join("\n"))
   }
@@ -81,7 +81,7 @@ export class Cluster extends StatefulSet {
   /** Checks that every ready pod has every acknowledged write exactly once. */
   *checkWrites() {
     for (const { container, pod } of this.pods.values()) {
-      if (container === undefined || container.peers.length === 0 || !this.isReady(pod)) continue
+      if (container === undefined || container.peers.length === 0 || !this.isServing(pod)) continue
       const expected = [...this.acknowledged]
       const found: Array<number> = []
       const read = Effect.map(Book.use((book) => book.All()), (all) => found.push(...all.split(",").map(Number)))
@@ -128,7 +128,9 @@ export class Cluster extends StatefulSet {
 
   /** Sends a write to a ready pod, as a Service would. */
   write(value: number): void {
-    const ready = [...this.pods.values()].filter(({ pod, template }) => this.isReady(pod) && template.peers.length > 0)
+    const ready = [...this.pods.values()].filter(({ pod, template }) =>
+      this.isServing(pod) && template.peers.length > 0
+    )
     const container = this.random.shuffled(ready)[0]?.container
     if (container === undefined) return
     const request = Effect.match(Book.use((book) => book.Add({ value })), {

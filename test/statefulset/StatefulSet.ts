@@ -63,9 +63,14 @@ export class StatefulSet {
     this.template = { peers, domain }
   }
 
+  /** The pod's `Ready` condition, which it keeps during `preStop`. */
   isReady(name: string): boolean {
-    const pod = this.pods.get(name)
-    return pod?.container?.isReady === true && pod.stopAt === undefined
+    return this.pods.get(name)?.container?.isReady === true
+  }
+
+  /** Whether the pod is ready and not terminating. Only then does the Service use it, and a rollout go past it. */
+  isServing(name: string): boolean {
+    return this.isReady(name) && this.pods.get(name)?.stopAt === undefined
   }
 
   isOutdated(name: string): boolean {
@@ -79,7 +84,7 @@ export class StatefulSet {
 
   get isRolledOut(): boolean {
     return this.surplus.length === 0 &&
-      names(this.replicas).every((name) => this.isReady(name) && !this.isOutdated(name))
+      names(this.replicas).every((name) => this.isServing(name) && !this.isOutdated(name))
   }
 
   /** The controller manages only the pods that are named `p` and an ordinal. */
@@ -153,7 +158,7 @@ export class StatefulSet {
     const isOrdered = this.policy === "OrderedReady"
     for (const name of names(this.replicas)) {
       if (!this.pods.has(name)) this.create(name, this.template)
-      if (isOrdered && !this.isReady(name)) return
+      if (isOrdered && !this.isServing(name)) return
     }
     for (const name of this.surplus) {
       this.#terminate(name)
@@ -161,7 +166,7 @@ export class StatefulSet {
     }
     for (const name of names(this.replicas).reverse()) {
       if (this.isOutdated(name)) this.#terminate(name)
-      if (!this.isReady(name)) return
+      if (!this.isServing(name)) return
     }
   }
 
