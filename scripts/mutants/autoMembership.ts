@@ -7,6 +7,22 @@ const volumes = "test/statefulset/volumes.search.test.ts"
 
 export const autoMembership: ReadonlyArray<Row> = [
   {
+    name: "client-accepts-a-node-with-another-name",
+    file: "raft/nodeConnections.ts",
+    find: "(id) => hostOf(id) === name",
+    replace: "() => true",
+    removes: "lets a client accept only the IDs that were generated from a listed name",
+    test: "packages/node/test/RaftNode.peers.system.test.ts"
+  },
+  {
+    name: "slow-names-take-every-lookup-thread",
+    file: "transport/hostLookup.ts",
+    find: "slowNames.has(name) ? runInTurn : run",
+    replace: "run",
+    removes: "keeps the slow lookups of stopped peers from delaying the others",
+    test: "packages/transport/test/internal/connections/hostLookup.test.ts"
+  },
+  {
     name: "running-namesake-is-replaced",
     file: "node/peerPlan.ts",
     find: "if (running !== undefined)",

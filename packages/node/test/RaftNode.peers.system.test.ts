@@ -89,6 +89,50 @@ describe.concurrent("a certificate that names the pod", () => {
       assert.sameMembers(yield* ids, [...before.filter((each) => !each.startsWith("app-2")), id])
     }))
 
+  const clientOf = (env: Record<string, string>) =>
+    Replicated.layerClientConfig((options) => Replicated.client([Locks.Locks], options)).pipe(
+      Layer.provide(TcpTransport.layerClientConfig),
+      Layer.provide(ConfigProvider.layer(ConfigProvider.fromEnvRecord({ ...tls("worker"), ...env })))
+    )
+  const write = Locks.withLock("report", Effect.succeed)
+
+  it.live("serves a client that knows only its name or address, also after a lost volume", () =>
+    Effect.gen(function*() {
+      const { addresses, start, startAll } = yield* TcpPods.make
+      const pods = yield* startAll(settingsOf)
+      yield* Effect.forEach(pods, (pod) => pod.write)
+      const clients = yield* Effect.forEach(
+        [
+          { RAFT_PEERS: TcpPods.listOf(addresses) },
+          { RAFT_PEERS: `app-2=${addresses[2]}` },
+          { RAFT_MEMBERS: `${addresses[2]}` }
+        ],
+        (env) => Layer.build(clientOf({ ...env, RAFT_REQUEST_TIMEOUT: "60 s" }))
+      )
+      const writeAll = Effect.forEach(clients, (client) => Effect.provideContext(write, client))
+      const before = yield* writeAll
+      yield* pods[2].loseVolume
+      yield* (yield* start(2, settingsOf(2))).write
+      yield* Effect.andThen(pods[0].write, pods[0].stop)
+      assert.isAbove(Math.min(...yield* writeAll), Math.max(...before))
+    }))
+
+  it.live("is refused by a client that expects another name or authority", () =>
+    Effect.gen(function*() {
+      const { addresses, startAll } = yield* TcpPods.make
+      yield* Effect.forEach(yield* startAll(settingsOf), (pod) => pod.write)
+      const errorOf = (env: Record<string, string>) =>
+        Effect.map(Effect.flip(Effect.provide(write, clientOf({ ...env, RAFT_REQUEST_TIMEOUT: "2 s" }))), String)
+      const RAFT_TCP_TLS_CA = Buffer.from(new Authority("another").certificate).toString("base64")
+      const [name, ...certificates] = yield* Effect.all([
+        errorOf({ RAFT_PEERS: `app-0=${addresses[1]}` }),
+        errorOf({ RAFT_PEERS: `app-1=${addresses[1]}`, RAFT_TCP_TLS_CA }),
+        errorOf({ RAFT_MEMBERS: `${addresses[1]}`, RAFT_TCP_TLS_CA })
+      ], { concurrency: 3 })
+      assert.match(name, /app-0.*app-1-\w+ answered/)
+      for (const error of certificates) assert.match(error, /certificate/)
+    }))
+
   it.live("is accepted by operators and remote clients, which need no setting", () =>
     Effect.gen(function*() {
       const { addresses, startAll } = yield* TcpPods.make

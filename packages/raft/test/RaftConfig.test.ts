@@ -213,11 +213,22 @@ describe("the environment of a client", () => {
       assert.deepStrictEqual(yield* optionsIn(env), [{ cluster: "kv", members, requestTimeout: 10_000 }])
     }))
 
+  it.effect("accepts RAFT_PEERS or bare addresses, and prefers RAFT_MEMBERS", () =>
+    Effect.gen(function*() {
+      const membersIn = (env: Record<string, string>) => Effect.map(optionsIn(env), ([options]) => options?.members)
+      const named = [{ id: "n1", address: "a:1" }]
+      assert.deepStrictEqual(yield* membersIn({ RAFT_PEERS: "n1=a:1", RAFT_AUTO_MEMBERSHIP: "true" }), named)
+      assert.deepStrictEqual(yield* membersIn({ RAFT_MEMBERS: "n1=a:1", RAFT_PEERS: "invalid" }), named)
+      const bare = [{ id: "", address: "a:1" }, { id: "", address: "[::1]:2" }]
+      assert.deepStrictEqual(yield* membersIn({ RAFT_MEMBERS: "a:1, [::1]:2" }), bare)
+    }))
+
   it.effect("is rejected with the name of the invalid setting", () =>
     Effect.gen(function*() {
       const errorOf = (env: Record<string, string>) => Effect.map(Effect.flip(optionsIn(env)), ({ message }) => message)
       assert.include(yield* errorOf({}), "RAFT_MEMBERS is missing")
-      assert.include(yield* errorOf({ RAFT_members: "a:1" }), "RAFT_members is")
+      assert.include(yield* errorOf({ RAFT_members: "n1" }), "RAFT_members is")
+      assert.include(yield* errorOf({ RAFT_peers: "n1=a:1,n1=b:2" }), "RAFT_peers is")
       assert.include(yield* errorOf({ RAFT_members: "n1=a:1", RAFT_requestTimout: "1 s" }), "use RAFT_requestTimeout")
       assert.include(yield* errorOf({ RAFT_members: "n1=a:1", RAFT_requestTimeout: "5" }), "a duration with a unit")
     }))

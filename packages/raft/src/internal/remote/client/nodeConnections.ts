@@ -6,6 +6,7 @@ import * as Semaphore from "effect/Semaphore"
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Member } from "../../../engine/data/membership/Member.ts"
 import { Unreachable } from "../../../RaftError.ts"
+import { hostOf } from "../../../shared/PeerList.ts"
 import type { Connection, Contact, Notes } from "../../../Transport.ts"
 import { probe } from "../protocol/requestFraming.ts"
 import { MemberCache } from "./memberCache.ts"
@@ -13,7 +14,14 @@ import { MemberCache } from "./memberCache.ts"
 /** The connection timeout and polling interval for transports that connect on their own, in milliseconds. */
 const connectTimeout = { duration: 3000, interval: 20 }
 
+/**
+ * What the `id` of a configured node may be. A client also accepts a name from `RAFT_PEERS`, which stands for every ID
+ * that is generated from it. An operator does not, because its request is meant for one node and not its successor.
+ */
+export type Naming = "ids" | "names"
+
 export class NodeConnections {
+  readonly #naming: Naming
   readonly #connection: Connection
   readonly #notes: Notes
   /**
@@ -21,7 +29,7 @@ export class NodeConnections {
    * only work inside the cluster.
    */
   readonly #configured: ReadonlyArray<Contact>
-  /** The IDs of nodes discovered by address. */
+  /** The IDs of nodes discovered by address or by name. */
   readonly #found = new Map<string, NodeId>()
   readonly memberCache = new MemberCache()
   readonly #locks = new Map<string, Semaphore.Semaphore>()
@@ -31,7 +39,8 @@ export class NodeConnections {
   /** The number of connections made to each node. */
   readonly #connections = new Map<NodeId, number>()
 
-  constructor(connection: Connection, notes: Notes, configured: ReadonlyArray<Contact>) {
+  constructor(connection: Connection, notes: Notes, configured: ReadonlyArray<Contact>, naming: Naming = "ids") {
+    this.#naming = naming
     this.#connection = connection
     this.#notes = notes
     this.#configured = configured
@@ -116,7 +125,10 @@ export class NodeConnections {
   #contactsOf(name: string): ReadonlyArray<Contact> {
     const named = this.#configured.filter(({ address }) => address === name)
     if (named.length > 0) return named
-    const configured = this.#configured.filter(({ address, id }) => (id ?? this.#found.get(address)) === name)
+    const configured = this.#configured.flatMap((contact) => {
+      if ((contact.id ?? this.#found.get(contact.address)) === name) return [contact]
+      return contact.id === hostOf(name) && this.#isName(contact.id) ? [{ ...contact, id: name }] : []
+    })
     return [
       ...configured,
       ...this.#reported.filter(({ address, id }) => id === name && configured[0]?.address !== address)
@@ -124,12 +136,32 @@ export class NodeConnections {
   }
 
   #dial(contact: Contact): Effect.Effect<NodeId, Unreachable> {
-    const dialled = this.#connection.dial?.(contact) ?? this.#await(contact)
+    const { address, id: name } = contact
+    const dialled = Effect.catch(this.#open(contact), (error) => {
+      if (error.reason !== "Name" || name === undefined || !this.#isName(name)) return Effect.fail(error)
+      // The transport has verified the ID that it returns, so it remains to compare the name.
+      return Effect.filterOrFail(this.#open({ address }), (id) => hostOf(id) === name, () => error)
+    })
     return Effect.tap(dialled, (id) =>
       Effect.sync(() => {
-        this.#found.set(contact.address, id)
-        this.#connections.set(id, (this.#connections.get(id) ?? 0) + 1)
+        this.#found.set(address, id)
+        const host = hostOf(id)
+        if (this.#isName(host) || this.#found.has(host)) this.#found.set(host, id)
       }))
+  }
+
+  #open(contact: Contact): Effect.Effect<NodeId, Unreachable> {
+    return Effect.tap(
+      this.#connection.dial?.(contact) ?? this.#await(contact),
+      (id) => Effect.sync(() => this.#connections.set(id, (this.#connections.get(id) ?? 0) + 1))
+    )
+  }
+
+  /** Whether a configured `id` may be a name. It is not if a member has exactly that ID. */
+  #isName(name: string): boolean {
+    const isListed = ({ id }: Contact) => id === name
+    return this.#naming === "names" && name === hostOf(name) && this.#configured.some(isListed) &&
+      !this.#reported.some(isListed)
   }
 
   /** Waits for a connection on a transport without `dial`, which connects to all members automatically. */
