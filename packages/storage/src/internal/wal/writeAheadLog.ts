@@ -159,6 +159,17 @@ const isFull = ({ end, nextSequence, options, segments }: WriteAheadLog): boolea
 }
 
 /**
+ * Whether the write compacts entries of the last segment. That segment is never deleted, so it would keep their
+ * payloads until it is full, which can take years on a quiet node.
+ *
+ * A new segment at every snapshot would leave a file open for each snapshot among the kept entries. With this rule, the
+ * next segment starts only once all earlier ones can be deleted.
+ */
+const compactsLastSegment = ({ index, recovered, segments }: WriteAheadLog, { boundary }: StorageWrite): boolean =>
+  boundary !== undefined && boundary.index > recovered.log.boundary.index
+  && index.between(boundary.index, boundary.index, 0).some(({ segment }) => segment === segments.at(-1)?.sequence)
+
+/**
  * Truncates trailing zeros, because a finished segment must end at its last record. Direct I/O writes zeros even
  * without preallocation.
  */
@@ -230,8 +241,12 @@ const prepareSnapshots = Effect.fnUntraced(function*(
 const appendSlow = Effect.fnUntraced(function*(wal: WriteAheadLog, writes: ReadonlyArray<StorageWrite>) {
   const { options: { directory }, snapshots } = wal
   if (wal.damagedLog !== undefined) yield* truncateCorruption(wal, wal.damagedLog)
-  if (isFull(wal)) yield* rotateSegment(wal, wal.recovered)
-  yield* appendBatch(wal, writes, false, prepareSnapshots(snapshots, writes))
+  WriteBatch.assertConsistent(wal.recovered, writes)
+  // Claim the snapshot before the rotation, during which a newer snapshot would otherwise delete it.
+  yield* prepareSnapshots(snapshots, writes)
+  // Rotate before the append, so that no crash leaves a durable compaction in the old segment.
+  if (isFull(wal) || writes.some((write) => compactsLastSegment(wal, write))) yield* rotateSegment(wal, wal.recovered)
+  yield* appendBatch(wal, writes)
   if (writes.some(({ boundary, snapshot }) => boundary !== undefined || snapshot !== undefined)) {
     if (wal.recovered.snapshot !== undefined) yield* snapshots.makeCurrent(wal.recovered.snapshot)
     yield* removeCompactedSegments(wal)
@@ -241,12 +256,11 @@ const appendSlow = Effect.fnUntraced(function*(wal: WriteAheadLog, writes: Reado
   wal.damaged = undefined
 })
 
-/** Appends one batch. Runs `preparing` after checking that the writes are consistent with the log. */
+/** Appends one batch. */
 const appendBatch = (
   wal: WriteAheadLog,
   writes: ReadonlyArray<StorageWrite>,
-  inBackground?: boolean,
-  preparing?: Effect.Effect<void, StorageError>
+  inBackground?: boolean
 ): Effect.Effect<void, StorageError> => {
   const segment = wal.segments[wal.segments.length - 1]
   if (segment === undefined) {
@@ -261,17 +275,12 @@ const appendBatch = (
       Disk,
       wal.disk
     )
-    return Effect.flatMap(rotate, () => appendBatch(wal, writes, inBackground, preparing))
+    return Effect.flatMap(rotate, () => appendBatch(wal, writes, inBackground))
   }
-  const appending = () => {
-    const remaining = wal.syncPolicy.append(segment.file, batch, wal.end, inBackground)
-    if (remaining !== undefined) {
-      return Effect.map(remaining, () => WriteBatch.recordDurable(wal, segment, writes, batch))
-    }
-    WriteBatch.recordDurable(wal, segment, writes, batch)
-    return Effect.void
-  }
-  return preparing === undefined ? appending() : Effect.flatMap(preparing, appending)
+  const remaining = wal.syncPolicy.append(segment.file, batch, wal.end, inBackground)
+  if (remaining !== undefined) return Effect.map(remaining, () => WriteBatch.recordDurable(wal, segment, writes, batch))
+  WriteBatch.recordDurable(wal, segment, writes, batch)
+  return Effect.void
 }
 
 export const read = (wal: WriteAheadLog, from: Index, to: Index, maxBytes: number) => {

@@ -35,6 +35,16 @@ export interface WriteBatch extends Append {
   readonly version: number
 }
 
+const checkedAfter = (recovered: State.Recovered, write: StorageWrite): State.Recovered => {
+  const inconsistency = Recovery.misfit(recovered, write)
+  if (inconsistency !== undefined) throw new Error(inconsistency)
+  return Recovery.after(recovered, write)
+}
+
+/** Throws as `encode` would, before the caller changes any file. */
+export const assertConsistent = (recovered: State.Recovered, writes: ReadonlyArray<StorageWrite>): void =>
+  void writes.reduce(checkedAfter, recovered)
+
 /** Encodes the writes. Throws if a write is inconsistent with the log, which is a bug. */
 export const encode = (
   tail: Tail,
@@ -50,9 +60,7 @@ export const encode = (
   for (let position = 0; position < writes.length; position++) {
     const write = writes[position]
     if (write === undefined) continue
-    const inconsistency = Recovery.misfit(recovered, write)
-    if (inconsistency !== undefined) throw new Error(inconsistency)
-    recovered = Recovery.after(recovered, write)
+    recovered = checkedAfter(recovered, write)
     version = Math.max(version, SegmentHeader.versions.at(FileVersions.levelOf(recovered)))
     const record = WalRecord.encode(header.seed, nextSequence + position, position, write, Recovery.reachOf(recovered))
     if (record.size > maxRecordBytes) {

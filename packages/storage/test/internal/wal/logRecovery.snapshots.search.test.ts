@@ -70,7 +70,10 @@ it.effect.each<[string, number, number, (storage: Opened) => Effect.Effect<void,
         return found.damaged
       })
 
-      const disk = corrupted(original, "6/1 ")
+      // An installation deletes the earlier segments, so the record survives only if the node crashes before that.
+      const hasRecord = (each: SimulatedDisk) => each.names.some((name) => each.bytesOf(name).includes("6/1 "))
+      const latest = [...original.history.map((state) => new SimulatedDisk(state)), original].findLast(hasRecord)
+      const disk = corrupted(latest ?? original, "6/1 ")
       yield* live(on(disk), check)
       assert.deepStrictEqual(disk.calls, [])
       yield* live(on(disk), (storage) => Effect.andThen(storage.write([write({})]), check(storage)))

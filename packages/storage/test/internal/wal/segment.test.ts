@@ -10,7 +10,7 @@ import { assertContents, boundaryAt, entries, perform, snapshotOf, stateOf, step
 import { all, optionsOn } from "../../recoveryChecks.ts"
 import { removed, replaced, SimulatedDisk, type State } from "../../SimulatedDisk.ts"
 import { temporaryDirectory } from "../../temporaryDirectory.ts"
-import { commands, diskWith, headerSize, identity, live, open, reason, write } from "../../workload.ts"
+import { commands, diskWith, headerSize, identity, live, open, type Opened, reason, write } from "../../workload.ts"
 
 /** A directory with several segments, all still needed, and a snapshot. */
 const filled = Effect.gen(function*() {
@@ -379,5 +379,32 @@ describe("a checkpoint", () => {
         [found.hardState.votedFor, found.log.boundary, found.log.last, found.snapshot],
         ["n1", boundaryAt(3, 1), 3, snapshot]
       )
+    }))
+})
+
+describe("compaction of a segment that is not full", () => {
+  /** Appends entry `index`, and takes a snapshot that keeps ten entries. */
+  const appendAndCompact = Effect.fnUntraced(function*(storage: Opened, index: number) {
+    const [bytes, boundary] = [stateOf(100, index), Math.max(0, index - 10)]
+    yield* storage.write([write({ entries: commands(index, 1, `<${index}>`) })])
+    yield* perform(storage, { _tag: "Take", index, bytes })
+    yield* storage.write([
+      write({ snapshot: snapshotOf(index, 1, bytes), boundary: boundaryAt(boundary, boundary && 1) })
+    ])
+  })
+
+  it.effect("erases each entry within two turnovers of the kept entries, and needs only two segments", () =>
+    Effect.gen(function*() {
+      const disk = new SimulatedDisk()
+      yield* live(optionsOn("simulated", disk, 1024 * 1024), (storage) =>
+        Effect.gen(function*() {
+          for (let index = 1; index <= 35; index++) {
+            yield* appendAndCompact(storage, index)
+            const logs = disk.names.filter((name) => name.endsWith(".wal")).map((name) => disk.bytesOf(name))
+            assert.isAtMost(logs.length, 2)
+            assert.isTrue(logs.some((bytes) => bytes.includes(`<${Math.max(1, index - 9)}>`)))
+            assert.isFalse(logs.some((bytes) => bytes.includes(`<${index - 20}>`)), `at entry ${index}`)
+          }
+        }))
     }))
 })
