@@ -18,6 +18,22 @@ export const durability: ReadonlyArray<Row> = [
     test: "packages/raft/test/internal/driver/catchUpFallback.test.ts"
   },
   {
+    name: "last-segment-keeps-compacted-entries",
+    file: "storage/writeAheadLog.ts",
+    find: "compactsLastSegment(wal, write))",
+    replace: "compactsLastSegment(wal, write) && false)",
+    removes: "erases compacted entries from a segment that is not full",
+    test: "packages/storage/test/internal/wal/segment.test.ts"
+  },
+  {
+    name: "checkpoint-deleted-before-its-snapshot",
+    file: "raft/checkpointFiles.ts",
+    find: "at <= this.snapshotIndex",
+    replace: "at <= this.snapshotIndex + 1",
+    removes: "deletes a checkpoint only once a snapshot covers it",
+    test: "packages/raft/test/internal/checks/replay/checkpointFiles.test.ts"
+  },
+  {
     name: "durable-before-fsync",
     file: "raft/logWriter.ts",
     find: "const written = ",

@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { WriteId } from "../../engine/data/Durability.ts"
+import type { Index } from "../../engine/data/LogPosition.ts"
 import type { Storage, StorageError, StorageWrite } from "../../Storage.ts"
 import type { EngineClock } from "../clocks/engineClock.ts"
 import { SerialTasks } from "../primitives/serialTasks.ts"
@@ -31,6 +32,8 @@ export interface Options {
   /** Runs before a batch that replaces the log with a leader's snapshot. */
   readonly beforeInstall?: Effect.Effect<void>
   readonly onPersisted: (write: WriteId) => void
+  /** Called once the write that makes a snapshot current is durable. */
+  readonly onSnapshotStored?: (index: Index) => void
   /** Called with the duration of each batch, in milliseconds. */
   readonly onTimed: (millis: number) => void
 }
@@ -38,7 +41,9 @@ export interface Options {
 const isInstall = ({ snapshot, truncateAfter }: StorageWrite): boolean =>
   snapshot !== undefined && truncateAfter !== undefined
 
-export const make = ({ beforeInstall, clock, inBackground, onPersisted, onTimed, storage }: Options): LogWriter => {
+export const make = (
+  { beforeInstall, clock, inBackground, onPersisted, onSnapshotStored, onTimed, storage }: Options
+): LogWriter => {
   let waiting: Array<StorageWrite> = []
   let newest: WriteId = 0
   // Stays set after a failure: the outcome of that write is unknown, so no other write may follow.
@@ -60,6 +65,7 @@ export const make = ({ beforeInstall, clock, inBackground, onPersisted, onTimed,
     return Effect.mapEager(written, () => {
       busySince = undefined
       onTimed(clock.now() - startedAt)
+      for (const { snapshot } of changes) if (snapshot !== undefined) onSnapshotStored?.(snapshot.index)
       onPersisted(write)
     })
   }

@@ -21,6 +21,7 @@ import type { ReplayTrace, ServiceHashes } from "../../machine/replayTrace.ts"
 import { isSoleMember, respondingFollowers } from "../../machine/stateHolders.ts"
 import type { TypedMachine } from "../../machine/typedMachine.ts"
 import * as Checkpoint from "./checkpoint.ts"
+import { CheckpointFiles } from "./checkpointFiles.ts"
 import { CheckpointSchedule, type SaveResult } from "./checkpointSchedule.ts"
 import * as Handlers from "./editedHandlers.ts"
 import type { Report } from "./peerEvidence.ts"
@@ -53,6 +54,8 @@ const catchUpInterval = 25
 export class ReplayCheck {
   readonly machine: string
   readonly peers: PeerWatch
+  /** Undefined if the storage has no `files`. */
+  readonly checkpoints: CheckpointFiles | undefined
   private readonly options: Options
   private readonly host: Host
   private readonly trace: ReplayTrace
@@ -69,6 +72,7 @@ export class ReplayCheck {
     this.trace = options.typed.trace
     this.state = options.initial
     this.peers = new PeerWatch(options.current, host)
+    this.checkpoints = options.files && new CheckpointFiles(options.files, this.state.record, () => this.stop !== never)
     this.saves = new CheckpointSchedule(options.clock, this.saveIfChanged)
     this.writeTrace()
     if (this.isAlone && checkpointOf(this.state) !== undefined) this.trace.skipUpTo = this.stop
@@ -188,7 +192,7 @@ export class ReplayCheck {
   }
 
   get run(): Effect.Effect<never> {
-    return Effect.raceFirst(Effect.forever(this.askPeers), this.saves.run)
+    return Effect.raceAllFirst([Effect.forever(this.askPeers), this.saves.run, this.checkpoints?.run ?? Effect.never])
   }
 
   private readonly askPeers = Effect.gen({ self: this }, function*() {
@@ -244,6 +248,7 @@ export class ReplayCheck {
     this.state = result.state
     this.writeTrace()
     for (const action of result.actions) this.act(action)
+    this.checkpoints?.review()
     return result
   }
 
@@ -347,15 +352,15 @@ export class ReplayCheck {
    * reference. If the process is killed during the longer second step, the hashes are already stored.
    */
   readonly saveAsMember = Effect.gen({ self: this }, function*() {
-    const { host: { settled: index }, options: { current, files, record, typed }, trace: { activity } } = this
+    const { checkpoints, host: { settled: index }, options: { current, record, typed }, trace: { activity } } = this
     if (index === undefined || !this.dispatch({ _tag: "Stopping", index }).maySave) return
     const [term, bytes] = [Log.termAt(current.state.log, index), typed.encode()]
     const hashes = activity > this.state.covered.latest ? yield* this.hash() : {}
     if (typeof term !== "number" || !this.isUndisputedMember) return
     this.dispatch({ _tag: "HashedAtStop", capture: { index, activity, hashes } })
     yield* record.flush
-    if (files === undefined || !needsReference(this.state, this.facts)) return
-    const checkpoint = yield* Checkpoint.save(files, bytes, this.state.record.reference?.checkpoint)
+    if (checkpoints === undefined || !needsReference(this.state, this.facts)) return
+    const checkpoint = yield* checkpoints.save(index, bytes, this.state.record.reference?.checkpoint)
     if (checkpoint !== undefined) this.dispatch({ _tag: "ReferenceSaved", position: { index, term }, checkpoint })
   })
 
@@ -368,19 +373,19 @@ export class ReplayCheck {
 
   /** Saves a sole member's checkpoint, or only its hashes if the storage has no `files`. */
   private readonly saveIfChanged: Effect.Effect<SaveResult> = Effect.gen({ self: this }, function*() {
-    const { host: { settled: index }, options: { clock, files, record, typed }, trace: { activity } } = this
+    const { checkpoints, host: { settled: index }, options: { clock, record, typed }, trace: { activity } } = this
     const result = { hasFailed: false, bytes: 0, meter: new WorkMeter(clock) }
     // If the state is changing or unchecked, `next` requests another save.
     if (index === undefined || !this.dispatch({ _tag: "CheckpointDue", index }).maySave) return result
     const bytes = Stream.tap(typed.encode(result.meter), ({ length }) => Effect.sync(() => result.bytes += length))
     const hashes = yield* this.hash(result.meter)
     if (Object.keys(hashes).length === 0) return result
-    const checkpoint = files && (yield* Checkpoint.save(files, bytes, checkpointOf(this.state)))
+    const checkpoint = checkpoints && (yield* checkpoints.save(index, bytes, checkpointOf(this.state)))
     if (!this.isAlone) return result
     this.dispatch({ _tag: "CheckpointSaved", capture: { index, activity, hashes }, checkpoint })
     // The next save overwrites the previous file, so the stored record must no longer refer to it.
     yield* record.flush
-    result.hasFailed = files !== undefined && checkpoint === undefined
+    result.hasFailed = checkpoints !== undefined && checkpoint === undefined
     if (result.hasFailed) this.dispatch({ _tag: "CheckpointFailed" })
     return result
   })

@@ -231,6 +231,17 @@ describe("a sole member", () => {
   })
 })
 
+describe.each([1, 3])("a checkpoint on %i nodes", (nodes) => {
+  on({ nodes })("is deleted once a snapshot covers it", function*(n1) {
+    yield* Effect.all([n1.deploy(original), settle])
+    assert.isAbove(n1.host.disk.files?.size ?? 0, 0)
+    yield* Effect.all([n1.charge, settle, n1.snapshot, settle])
+    assert.strictEqual(n1.host.disk.files?.size, 0)
+    yield* Effect.all([n1.kill, n1.start(original), settle])
+    assert.deepStrictEqual([yield* n1.total, yield* n1.alarm], [200, ""])
+  })
+})
+
 describe.each([1, 3])("a new state schema on %i nodes", (nodes) => {
   const test = on({ nodes })
 
