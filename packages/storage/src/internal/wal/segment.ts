@@ -1,7 +1,7 @@
 /**
  * A WAL segment: one file of the log, named after the sequence number of its first record. Records are appended to the
- * last segment. When that segment is full, or compaction reaches it, a new segment starts with a checkpoint: the whole state except payloads.
- * Older segments can therefore be deleted once a snapshot covers their entries.
+ * last segment. When that segment is full, or compaction reaches it, a new segment starts with a checkpoint: the whole
+ * state except payloads. Older segments can therefore be deleted once a snapshot covers their entries.
  *
  * A segment is created atomically, by renaming a temporary file.
  *
