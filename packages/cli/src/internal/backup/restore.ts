@@ -94,7 +94,7 @@ export const run = Effect.fnUntraced(function*({ directory, dryRun, file, ...res
   yield* Output.say(print(backup.description, cluster, targets, dryRun))
   yield* Output.say(dryRun ? "Nothing was changed." : printNext(cluster, rest.storage))
   const isFirst = only !== undefined && Option.isNone(restoreId)
-  if (isFirst && !dryRun) {
+  if (isFirst && !dryRun && cluster.members.length > 1) {
     yield* Output.say(printRemainingCommands({ ...rest, file, directory }, cluster, only))
   }
 }, Effect.scoped)

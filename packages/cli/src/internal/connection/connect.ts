@@ -110,7 +110,7 @@ const defaultNodes = Effect.gen(function*() {
   if (listen !== undefined) return localAddress(listen)
   const peers = yield* setting("RAFT_peers")
   if (peers === undefined) return undefined
-  return (yield* Effect.fromResult(MemberList.parse(peers))).map(({ address }) => address).join()
+  return (yield* Effect.fromResult(parseContacts(peers))).map(({ address }) => address).join()
 })
 
 /** Timeout for probing a node at a new address, in milliseconds. */

@@ -5,11 +5,14 @@ import * as RunningCluster from "../../RunningCluster.ts"
 
 const ids = ["n1-0000000a", "n2-0000000b", "n3-0000000c"]
 
-it.effect("connects to the addresses in RAFT_PEERS, whose names are not node IDs", () =>
-  RunningCluster.seeded(Effect.gen(function*() {
-    const cluster = yield* RunningCluster.make({ ids, environment: { RAFT_PEERS: "n1=a:1; n2=b:1" } })
-    assert.deepStrictEqual(yield* cluster.within(({ seeds }) => Effect.succeed(seeds)), ["a:1", "b:1"])
-  })))
+it.effect.each(["n1=a:1; n2=b:1", "a:1, b:1"])(
+  "connects to the addresses in RAFT_PEERS=%s, whose names are not node IDs",
+  (RAFT_PEERS) =>
+    RunningCluster.seeded(Effect.gen(function*() {
+      const cluster = yield* RunningCluster.make({ ids, environment: { RAFT_PEERS } })
+      assert.deepStrictEqual(yield* cluster.within(({ seeds }) => Effect.succeed(seeds)), ["a:1", "b:1"])
+    }))
+)
 
 it.effect("waits for a member by its name in RAFT_PEERS", () =>
   RunningCluster.seeded(Effect.gen(function*() {
