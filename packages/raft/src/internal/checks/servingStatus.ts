@@ -5,6 +5,7 @@
  */
 import * as Record from "effect/Record"
 import type { Busy } from "../../RaftError.ts"
+import type { Restriction } from "../../shared/Restriction.ts"
 import { damagedError, divergedError, quarantinedError, quarantinedSnapshot } from "./divergence/divergenceAdvice.ts"
 import type { Quarantine } from "./divergence/quarantine.ts"
 import type { StateFetch } from "./repair/stateFetch.ts"
@@ -36,6 +37,8 @@ const table = {
     noSnapshot: quarantinedSnapshot,
     isBlocked: true
   },
+  Suspended: { isBlocked: true },
+  Probation: { reads: "Hold" },
   Rechecking: { reads: "Hold", changes: "Hold", noSnapshot: quarantinedSnapshot },
   Skipping: { reads: "Hold", replies: "Discard" },
   Fetching: { replies: "Discard" },
@@ -54,6 +57,7 @@ export interface Facts {
   readonly halt: "Diverged" | "Damaged" | "Blocked" | undefined
   /** The message about the latest halt or failed fetch. */
   readonly haltReason: string | undefined
+  readonly restriction?: Restriction | undefined
   readonly quarantine: Pick<Quarantine, "phase" | "reason">
   readonly fetch: Pick<StateFetch, "isActive" | "isAhead" | "isBlocked"> | undefined
   readonly replay: Pick<ReplayCheck, "isChecked" | "isDue" | "isUnverified"> | undefined
@@ -62,12 +66,15 @@ export interface Facts {
 const tags = Record.keys(table)
 const bit = Record.map(table, (_, tag) => 1 << tags.indexOf(tag))
 
-const conditionsOf = ({ fetch, halt, quarantine: { phase }, replay }: Facts): number => {
+const conditionsOf = ({ fetch, halt, quarantine: { phase }, replay, restriction }: Facts): number => {
   let bits = halt === undefined ? 0 : bit[halt]
   if (fetch?.isBlocked === true) bits |= bit.Blocked
   if (phase === "Quarantined") bits |= bit.Quarantined
+  if (restriction?._tag === "Suspended") bits |= bit.Suspended
   // A node that is blocked by one of the above may never reach its baseline, so its reads do not wait for that.
-  if (replay?.isChecked === false) bits |= bits === 0 && replay.isDue ? bit.Replaying : bit.Unchecked
+  const isBlocked = bits !== 0
+  if (replay?.isChecked === false) bits |= !isBlocked && replay.isDue ? bit.Replaying : bit.Unchecked
+  if (restriction?._tag === "Probation" && !isBlocked) bits |= bit.Probation
   if (replay?.isUnverified === true) bits |= bit.Unverified
   if (phase === "Replaying") bits |= bit.Rechecking
   if (fetch?.isActive === true) bits |= fetch.isAhead ? bit.Skipping : bit.Fetching
@@ -88,7 +95,9 @@ export const trackStatus = (facts: Facts): () => ServingStatus => {
   let status = statusOf(lastBits, undefined)
   return () => {
     const bits = conditionsOf(facts)
-    const reason = facts.haltReason ?? facts.quarantine.reason
+    const { haltReason, quarantine, restriction } = facts
+    const reason = haltReason ?? quarantine.reason ??
+      (restriction?._tag === "Suspended" ? restriction.reason : undefined)
     if (bits !== lastBits || reason !== status.reason) status = statusOf(bits, reason)
     lastBits = bits
     return status

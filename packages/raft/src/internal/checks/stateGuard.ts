@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import type { Snapshot } from "../../engine/data/Log.ts"
 import type { Index, LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
 import { lasting } from "../../engine/data/Next.ts"
-import type { RepairControl } from "../../StateMachine.ts"
+import type { Control, Restriction } from "../../shared/Restriction.ts"
 import type { Storage } from "../../Storage.ts"
 import type { Alarms } from "../alarms/alarms.ts"
 import type { StateMachineLog } from "../alarms/stateMachineLog.ts"
@@ -65,6 +65,7 @@ export class StateGuard implements Facts, Host {
   readonly requiredSnapshot: RequiredSnapshot
   /** The latest report of each state machine that has diverged since the last restore. */
   private readonly divergences = new Map<string, { reason: string; majority: ReadonlyArray<NodeId> | undefined }>()
+  private requested: Restriction | undefined
   halt: Facts["halt"]
   haltReason: string | undefined
   /** A defect that stops the node, from `failIfAlone` or the apply queue of a part. */
@@ -147,7 +148,21 @@ export class StateGuard implements Facts, Host {
     return this.snapshotTrust === "Disputed" ? disputedWarning : undefined
   }
 
-  private readonly controlOf = (machine: string): RepairControl => ({
+  /** Without a leader, no probation can end and no probe can succeed, so stale reads need not wait. */
+  get restriction(): Restriction | undefined {
+    const { options, requested } = this
+    return requested?._tag === "Probation" && options.receivesEntries?.() === false ? undefined : requested
+  }
+
+  private readonly restrict = (restriction: Restriction | undefined): void => {
+    if (restriction === this.requested) return
+    this.requested = restriction
+    if (restriction?._tag === "Suspended") this.log.recordBlocked(restriction.reason)
+    this.wakeAll()
+  }
+
+  private readonly controlOf = (machine: string): Control => ({
+    restrict: this.restrict,
     rebuild: (reason) => this.onDiverged(reason, undefined, machine),
     claimTiedState: () => this.tiedState.claim(machine),
     retryRebuild: this.rebuild?.retry,

@@ -11,6 +11,7 @@ import { isAboutVersions, tryDecode } from "../../statements/protocol/commandCod
 import type { ControlCommand, Runtime } from "../../statements/protocol/statement.ts"
 import type { Call } from "../../workers/calls.ts"
 import { Condition } from "../waiting.ts"
+import { UndecidedStatements } from "./undecidedStatements.ts"
 
 type Machine = StateMachine["Service"]
 
@@ -20,6 +21,8 @@ export class VersionGate {
   record: Versions.VersionRecord | undefined
   /** Set while the node waits at a command. */
   refusal: Versions.Refusal | undefined
+  /** The refusal of the last vote that this member has lost. It outlasts the rebuild. */
+  lostVote: Versions.Refusal | undefined
   /** Counts refusals and restores. Each invalidates the replies that have no verdict yet. */
   generation = 0
   /** Whether no other member had a database at startup. */
@@ -29,6 +32,7 @@ export class VersionGate {
    */
   readonly standings = new Map<string, "silent" | number>()
   readonly #call: Call<Database>
+  readonly #undecided = new UndecidedStatements()
   readonly #changed = new Condition()
   readonly until = this.#changed.until
 
@@ -41,6 +45,7 @@ export class VersionGate {
   readonly load: Effect.Effect<void> = Effect.suspend(() => this.#call("versions")).pipe(
     Effect.map((record) => {
       this.record = record
+      this.#undecided.forgetUpTo(record?.decided ?? 0)
       return this.#changed.notify()
     }),
     Effect.catchDefect(() => Effect.void)
@@ -93,13 +98,29 @@ export class VersionGate {
       if (record && !refusal && this.#hasNoCheck && first && (yield* this.#call("conflicts", first))) {
         refusal = Versions.foreignWrite(record, own)
       }
+      if (refusal !== undefined && first && "kind" in first && first.kind === "vote") {
+        refusal = this.lostVote = this.#withStatements(refusal, first.index)
+      }
       if (refusal !== undefined) return [...replies, this.#refuse(refusal)]
+      this.#remember(run)
       for (const reply of yield* machine.apply(run)) replies.push(reply)
       if (replies.at(-1) instanceof CommandUnsupported) break
       yield* this.load
     }
     return replies
   })
+
+  #remember(run: ReadonlyArray<Command>): void {
+    for (const { payload, position } of run) {
+      const command = tryDecode(payload)
+      if (command !== undefined) this.#undecided.add(position.index, command)
+    }
+  }
+
+  #withStatements(refusal: Versions.Refusal, ballot: number): Versions.Refusal {
+    const statements = this.#undecided.describeUpTo(ballot)
+    return statements === "" ? refusal : { ...refusal, reason: `${refusal.reason}, for ${statements}` }
+  }
 
   #observe(command: ControlCommand): void {
     if (command.kind === "phase") this.standings.clear()
@@ -124,8 +145,7 @@ export class VersionGate {
   explain({ needs, reason }: Versions.Refusal): string {
     const start = this.#isAlone ?
       "Start" :
-      "The node copies another member's database. If that keeps repeating, upgrade the remaining members " +
-      "without waiting for this one. If no member is healthy, start"
+      "The node copies another member's database. If no member is healthy, start"
     return `${reason}. ${start} this node with ${needs.name}, run \`effect-raft snapshot\`, and then upgrade again`
   }
 }

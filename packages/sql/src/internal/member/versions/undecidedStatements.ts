@@ -1,0 +1,35 @@
+/** Remembers the statements that await a verdict, so that a member that loses a vote can name them. */
+import type { LogCommand } from "../../statements/protocol/statement.ts"
+import { prefixOf } from "./warnOnce.ts"
+
+const maxRemembered = 1000
+const maxNamed = 5
+
+const comparison = "a comparison of all rows, after an earlier write has stored different values"
+
+const textsOf = (command: LogCommand): ReadonlyArray<string> => {
+  if ("steps" in command) return command.steps.map(({ sql }) => `\`${prefixOf(sql)}\``)
+  return command.kind === "verify" || command.kind === "verifyRange" ? [comparison] : []
+}
+
+export class UndecidedStatements {
+  #statements: Array<{ readonly index: number; readonly text: string }> = []
+
+  add(index: number, command: LogCommand): void {
+    // Copy the text, because a V8 slice retains the whole statement.
+    for (const text of new Set(textsOf(command))) {
+      if (this.#statements.length < maxRemembered) this.#statements.push({ index, text: structuredClone(text) })
+    }
+  }
+
+  forgetUpTo(decided: number): void {
+    this.#statements = this.#statements.filter(({ index }) => index > decided)
+  }
+
+  /** Lists the texts of the statements up to entry `last`, without their parameters. Empty if none is known. */
+  describeUpTo(last: number): string {
+    const texts = [...new Set(this.#statements.filter(({ index }) => index <= last).map(({ text }) => text))]
+    return [...texts.slice(0, maxNamed), ...texts.length > maxNamed ? [`${texts.length - maxNamed} more`] : []]
+      .join(" or ")
+  }
+}

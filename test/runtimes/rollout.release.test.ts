@@ -1,0 +1,114 @@
+/** Rolls three processes from one real Node release to another, while a load balancer sends them requests. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Fiber, FiberSet, Option, Schedule } from "effect"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { join } from "node:path"
+import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
+import * as Binaries from "./binaries.ts"
+
+const ids = ["n1", "n2", "n3"]
+
+/** Shortens each start of a member. */
+const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../node_modules/.cache/rollout")
+
+/** Succeeds with the reason for a failure, or with undefined. */
+const get = (port: number, path: string): Effect.Effect<string | undefined> =>
+  Effect.promise((signal) =>
+    fetch(`http://127.0.0.1:${port}${path}`, { signal })
+      .then((response) => response.ok ? undefined : response.text())
+      .catch(String)
+  )
+
+const until = (holds: () => boolean) =>
+  Effect.repeat(Effect.sync(holds), { until: (isMet) => isMet, schedule: Schedule.spaced(50) })
+
+const makeMember = Effect.fnUntraced(function*(id: string, port: number, settings: Record<string, string>) {
+  const env = { ...process.env, ...settings, RAFT_ID: id, RAFT_DIRECTORY: yield* temporaryDirectory }
+  const state = { log: "", isReady: false, isDraining: false, requests: 0 }
+  let end: (signal: NodeJS.Signals) => Effect.Effect<unknown> = () => Effect.void
+  yield* Effect.addFinalizer(() => end("SIGKILL"))
+  const probe = Effect.map(get(port, "/ready"), (failure) => state.isReady = failure === undefined)
+  yield* Effect.forkScoped(Effect.repeat(probe, Schedule.spaced(100)))
+  const start = (node: string) =>
+    Effect.sync(() => {
+      const child = spawn(node, [join(import.meta.dirname, "rolloutMember.ts"), String(port)], { env })
+      const closed = once(child, "close")
+      for (const output of [child.stdout, child.stderr]) output.on("data", (chunk) => state.log += chunk)
+      end = (signal) => Effect.promise(() => (child.kill(signal), closed))
+      state.isDraining = false
+    })
+  const restart = Effect.fnUntraced(function*(node: string) {
+    state.isDraining = true
+    yield* until(() => state.requests === 0)
+    yield* end("SIGTERM")
+    yield* until(() => !state.isReady)
+    const from = state.log.length
+    yield* start(node)
+    yield* until(() => state.log.includes(`${id} started at`, from))
+  })
+  const send = (path: string) =>
+    Effect.suspend(() => {
+      state.requests++
+      return Effect.ensuring(get(port, path), Effect.sync(() => state.requests--))
+    })
+  return { id, restart, send, start, state, ready: until(() => state.isReady) }
+})
+
+type Member = Effect.Success<ReturnType<typeof makeMember>>
+
+/** Sends five transactions and five typed commands a second to the ready members in turn. */
+const startLoad = Effect.fnUntraced(function*(members: ReadonlyArray<Member>, transaction: string) {
+  const [requests, failures] = [yield* FiberSet.make(), new Array<string>()]
+  let total = 0
+  const request = Effect.suspend(() => {
+    const serving = members.filter(({ state }) => state.isReady && !state.isDraining)
+    const [member, path] = [serving[Math.floor(total / 2) % serving.length], total++ % 2 ? "/add" : transaction]
+    return Effect.map(member?.send(path) ?? Effect.succeed("no member is ready"), (failure) => {
+      if (failure !== undefined) failures.push(`${member?.id} ${path}: ${failure}`)
+    })
+  })
+  const load = yield* Effect.forkScoped(Effect.repeat(FiberSet.run(requests, request), Schedule.spaced(100)))
+  return Effect.map(Effect.andThen(Fiber.interrupt(load), FiberSet.awaitEmpty(requests)), () => ({ failures, total }))
+})
+
+/** Returns the member that did not become ready, if there is one. */
+const roll = Effect.fnUntraced(function*(members: ReadonlyArray<Member>, node: string) {
+  for (const member of members) {
+    yield* member.restart(node)
+    if (Option.isNone(yield* Effect.timeoutOption(member.ready, "15 seconds"))) return member
+    yield* Effect.sleep("4 seconds")
+  }
+  return undefined
+})
+
+it.live.each([
+  { writes: "differing", stopsAt: "n1" },
+  { writes: "equal", stopsAt: undefined }
+])(
+  "a rolling upgrade of Node.js fails no request with $writes writes",
+  ({ stopsAt, writes }) =>
+    Effect.gen(function*() {
+      const [earlier, ports] = [Binaries.node(Binaries.nodeVersions.earlier), yield* freePorts(6)]
+      const RAFT_MEMBERS = ids.map((id, at) => `${id}=127.0.0.1:${ports[3 + at]}`).join()
+      const members = yield* Effect.forEach(
+        ids,
+        (id, at) => makeMember(id, ports[at]!, { NODE_COMPILE_CACHE, RAFT_MEMBERS })
+      )
+      const logs = () => members.map(({ id, state }) => `${id}:\n${state.log}`).join("\n")
+      for (const { start } of members) yield* start(earlier)
+      const started = yield* Effect.timeoutOption(Effect.forEach(members, ({ ready }) => ready), "90 seconds")
+      assert.isTrue(Option.isSome(started), logs())
+      assert.isUndefined(yield* get(ports[0]!, "/create"))
+      const stopLoad = yield* startLoad(members, `/${writes}`)
+      yield* Effect.sleep("2 seconds")
+      const stopped = yield* roll(members, process.execPath)
+      const afterRollback = stopped && (yield* roll([stopped], earlier))
+      const { failures, total } = yield* stopLoad
+      yield* Effect.log(`${failures.length} of ${total} requests failed; stopped at ${stopped?.id ?? "no member"}`)
+      assert.deepStrictEqual([stopped?.id, afterRollback?.id], [stopsAt, undefined], logs())
+      assert.isEmpty(failures, `${failures.join("\n")}\n${logs()}`)
+      if (stopped !== undefined) assert.include(stopped.state.log, "json_object('total', 1.1 * 3)")
+    })
+)
