@@ -109,6 +109,6 @@ it.live.each([
       yield* Effect.log(`${failures.length} of ${total} requests failed; stopped at ${stopped?.id ?? "no member"}`)
       assert.deepStrictEqual([stopped?.id, afterRollback?.id], [stopsAt, undefined], logs())
       assert.isEmpty(failures, `${failures.join("\n")}\n${logs()}`)
-      if (stopped !== undefined) assert.include(stopped.state.log, "json_object('total', 1.1 * 3)")
+      if (stopped !== undefined) assert.include(stopped.state.log, "json_object(?, ? * ?)")
     })
 )

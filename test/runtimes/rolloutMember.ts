@@ -33,7 +33,7 @@ const routes = Layer.mergeAll(
 
 HttpRouter.serve(routes, { disableLogger: true }).pipe(
   Layer.provide(NodeHttpServer.layer(createServer, { host: "127.0.0.1", port: Number(process.argv[2]) })),
-  Layer.provide(RaftNode.layer([Sql.service(), Counter.layer], {})),
+  Layer.provide(RaftNode.layer([Sql.service(), Counter.layer], { directory: "data" })),
   Layer.launch,
   NodeRuntime.runMain({ teardown: Raft.teardown })
 )

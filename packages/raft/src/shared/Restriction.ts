@@ -2,7 +2,7 @@
 import type { RepairControl } from "../StateMachine.ts"
 
 /**
- * On `Probation`, reads and the readiness probe wait while the node has a leader. A `Suspended` node is blocked: it is
+ * On `Probation`, the readiness probe waits. A `Suspended` node is blocked: it is
  * not ready, rejects commands and hands its leadership over.
  */
 export type Restriction = { readonly _tag: "Probation" } | { readonly _tag: "Suspended"; readonly reason: string }

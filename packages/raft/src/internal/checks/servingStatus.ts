@@ -15,6 +15,8 @@ import type { ReplayCheck } from "./replay/replayCheck.ts"
 interface Rules {
   /** What happens to reads, including the readiness probe. An error rejects them. */
   readonly reads: "Serve" | "Hold" | Busy
+  /** Whether the readiness probe waits, even if other reads are served. */
+  readonly holdsProbe: boolean
   readonly changes: "Serve" | "Hold"
   readonly replies: "Serve" | "Hold" | "Discard"
   /** Why no snapshot may be taken. A diverged state machine refuses by itself; see `ApplyTarget.markDiverged`. */
@@ -23,7 +25,14 @@ interface Rules {
   readonly isBlocked: boolean
 }
 
-const serving: Rules = { reads: "Serve", changes: "Serve", replies: "Serve", noSnapshot: undefined, isBlocked: false }
+const serving: Rules = {
+  reads: "Serve",
+  holdsProbe: false,
+  changes: "Serve",
+  replies: "Serve",
+  noSnapshot: undefined,
+  isBlocked: false
+}
 
 /** The conditions in order of precedence, and how each differs from `serving`. ARCHITECTURE.md lists their causes. */
 const table = {
@@ -38,7 +47,7 @@ const table = {
     isBlocked: true
   },
   Suspended: { isBlocked: true },
-  Probation: { reads: "Hold" },
+  Probation: { holdsProbe: true },
   Rechecking: { reads: "Hold", changes: "Hold", noSnapshot: quarantinedSnapshot },
   Skipping: { reads: "Hold", replies: "Discard" },
   Fetching: { replies: "Discard" },

@@ -65,7 +65,7 @@ export class StateGuard implements Facts, Host {
   readonly requiredSnapshot: RequiredSnapshot
   /** The latest report of each state machine that has diverged since the last restore. */
   private readonly divergences = new Map<string, { reason: string; majority: ReadonlyArray<NodeId> | undefined }>()
-  private requested: Restriction | undefined
+  restriction: Restriction | undefined
   halt: Facts["halt"]
   haltReason: string | undefined
   /** A defect that stops the node, from `failIfAlone` or the apply queue of a part. */
@@ -148,15 +148,9 @@ export class StateGuard implements Facts, Host {
     return this.snapshotTrust === "Disputed" ? disputedWarning : undefined
   }
 
-  /** Without a leader, no probation can end and no probe can succeed, so stale reads need not wait. */
-  get restriction(): Restriction | undefined {
-    const { options, requested } = this
-    return requested?._tag === "Probation" && options.receivesEntries?.() === false ? undefined : requested
-  }
-
   private readonly restrict = (restriction: Restriction | undefined): void => {
-    if (restriction === this.requested) return
-    this.requested = restriction
+    if (restriction === this.restriction) return
+    this.restriction = restriction
     if (restriction?._tag === "Suspended") this.log.recordBlocked(restriction.reason)
     this.wakeAll()
   }

@@ -65,10 +65,14 @@ it("is the same object until a condition or the reason changes", () => {
   assert.include(status(), { isBlocked: false, reads: "Serve", reason: undefined })
 })
 
-it("holds reads on probation unless the node is blocked, and blocks a suspended node", () => {
+it("holds the probe on probation unless the node is blocked, and blocks a suspended node", () => {
   const onProbation: Facts = { ...healthy, restriction: { _tag: "Probation" } }
-  assert.include(trackStatus(onProbation)(), { isBlocked: false, reads: "Hold", replies: "Serve" })
-  assert.include(trackStatus({ ...onProbation, halt: "Blocked" })(), { isBlocked: true, reads: "Serve" })
+  assert.include(trackStatus(onProbation)(), { isBlocked: false, holdsProbe: true, reads: "Serve" })
+  assert.include(trackStatus({ ...onProbation, halt: "Blocked" })(), {
+    isBlocked: true,
+    holdsProbe: false,
+    reads: "Serve"
+  })
   const suspended = trackStatus({ ...healthy, restriction: { _tag: "Suspended", reason: "it lost a vote" } })()
   assert.include(suspended, { isBlocked: true, reads: "Serve", reason: "it lost a vote" })
 })

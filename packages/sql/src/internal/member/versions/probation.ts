@@ -8,7 +8,8 @@
  *
  * Suppose that most writes differ between the versions. The first upgraded member is right for a moment after its start
  * and after each rebuild. If it were ready then, a rollout would stop a second member, and the remaining two would
- * outvote each other. The majority's version is never restricted, so the rule ends when a second member is upgraded.
+ * outvote each other. The rule ends when most members are upgraded. It spares the last old member, because a rollout
+ * that waits for all members must go on to restart that one.
  */
 import type { Raft } from "effect-raft/Raft"
 import * as Restriction from "effect-raft/shared/Restriction"
@@ -33,6 +34,10 @@ const periods = { Probation: 2000, Suspended: 120_000 }
 
 const pollInterval = 100
 
+/** Whether this member runs another version than the one that the log records. */
+const isUpgraded = ({ own, record }: VersionGate): boolean =>
+  record !== undefined && record.runtime.sqlite !== own.sqlite
+
 /** Whether most voters run one other version. A voter that has not connected yet counts as the log's version. */
 const isOutnumbered = ({ gate, raft }: Options): Effect.Effect<boolean> =>
   Effect.zipWith(raft.status, raft.peers, ({ id: own, members }, peers) => {
@@ -40,7 +45,7 @@ const isOutnumbered = ({ gate, raft }: Options): Effect.Effect<boolean> =>
     const others = voters.filter((id) => id !== own)
       .map((id) => peers.find((peer) => peer.id === id)?.attributes[attribute] ?? gate.record?.runtime.sqlite)
       .filter((version) => version !== gate.own.sqlite)
-    return voters.includes(own) &&
+    return isUpgraded(gate) && voters.includes(own) &&
       others.some((version) => 2 * others.filter((each) => each === version).length > voters.length)
   })
 
@@ -48,7 +53,8 @@ const restrictionOf = (stage: Stage, { lostVote }: VersionGate): Restriction.Res
   if (stage !== "Suspended") return stage === "Probation" ? { _tag: stage } : undefined
   const reason = `this node is out of service, because ${lostVote?.reason}. It is ready again once no write has ` +
     `differed for ${periods.Suspended / 60_000} minutes, or once most members run its version. Compute the value in ` +
-    `the application, start this node with ${lostVote?.needs.name}, or upgrade the next member without waiting`
+    `the application, or start this node with ${lostVote?.needs.name}. If you upgrade the other members instead, ` +
+    "requests can fail meanwhile"
   return { _tag: stage, reason }
 }
 
@@ -80,8 +86,7 @@ const pass = Effect.fnUntraced(function*(options: Options, stage: Stage) {
 export const start = (options: Options): Effect.Effect<unknown, never, Scope> =>
   Effect.forkScoped(
     Effect.gen(function*() {
-      const { own, record } = options.gate
-      let stage: Stage = record === undefined || record.runtime.sqlite === own.sqlite ? "Serving" : "Probation"
+      let stage: Stage = isUpgraded(options.gate) ? "Probation" : "Serving"
       while (true) stage = yield* pass(options, stage)
     }),
     { startImmediately: true }

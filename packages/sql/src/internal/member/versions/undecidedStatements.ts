@@ -1,6 +1,6 @@
 /** Remembers the statements that await a verdict, so that a member that loses a vote can name them. */
+import { redact } from "../../statements/parsing/redaction.ts"
 import type { LogCommand } from "../../statements/protocol/statement.ts"
-import { prefixOf } from "./warnOnce.ts"
 
 const maxRemembered = 1000
 const maxNamed = 5
@@ -8,7 +8,7 @@ const maxNamed = 5
 const comparison = "a comparison of all rows, after an earlier write has stored different values"
 
 const textsOf = (command: LogCommand): ReadonlyArray<string> => {
-  if ("steps" in command) return command.steps.map(({ sql }) => `\`${prefixOf(sql)}\``)
+  if ("steps" in command) return command.steps.map(({ sql }) => `\`${redact(sql)}\``)
   return command.kind === "verify" || command.kind === "verifyRange" ? [comparison] : []
 }
 
@@ -26,7 +26,7 @@ export class UndecidedStatements {
     this.#statements = this.#statements.filter(({ index }) => index > decided)
   }
 
-  /** Lists the texts of the statements up to entry `last`, without their parameters. Empty if none is known. */
+  /** Lists the texts of the statements up to entry `last`, without any values. Empty if none is known. */
   describeUpTo(last: number): string {
     const texts = [...new Set(this.#statements.filter(({ index }) => index <= last).map(({ text }) => text))]
     return [...texts.slice(0, maxNamed), ...texts.length > maxNamed ? [`${texts.length - maxNamed} more`] : []]

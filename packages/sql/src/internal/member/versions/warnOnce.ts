@@ -4,7 +4,7 @@ const maxStatements = 1000
 const maxLength = 300
 
 /** Statements are identified by a prefix, to bound memory. */
-export const prefixOf = (sql: string): string => sql.trim().slice(0, maxLength)
+const prefixOf = (sql: string): string => sql.trim().slice(0, maxLength)
 
 export class WarnOnce {
   readonly #prefixes = new Set<string>()

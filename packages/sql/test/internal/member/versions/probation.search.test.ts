@@ -3,7 +3,7 @@ import { Effect, Fiber, Option } from "effect"
 import { Raft } from "effect-raft"
 import { inVirtualTime, makeCluster } from "./mixedCluster.ts"
 
-const differing = "INSERT INTO t VALUES (NULL, digits() || ?)"
+const differing = "INSERT INTO t VALUES (NULL, digits() || ? || 'secret')"
 
 const setUp = Effect.fnUntraced(function*(isShared = false) {
   const cluster = yield* makeCluster({ n1: 15, n2: 15, n3: 15 }, { isShared })
@@ -28,7 +28,7 @@ it.effect.each([false, true])(
       const writes = yield* load("n3")
       yield* restart("n1", 17)
       assert.isFalse(yield* isReadyWithin("n1", 20))
-      assert.isNotEmpty(logged(/^n1: .*out of service.*`INSERT INTO t VALUES \(NULL, digits\(\) \|\| \?\)`/))
+      assert.isNotEmpty(logged(/^n1: .*out of service.*`INSERT INTO t VALUES \(NULL, digits\(\) \|\| \? \|\| \?\)`/))
       assert.isEmpty(logged(/secret/))
       yield* restart("n1", 15)
       assert.isTrue(yield* isReadyWithin("n1", 5))
@@ -51,7 +51,7 @@ it.effect("a leader that loses one vote hands over, and is ready after two minut
     assert.isTrue(yield* isReadyWithin("n1", 20))
   })))
 
-it.effect("a second upgraded member ends the suspension of the first", () =>
+it.effect("a second upgraded member ends the suspension of the first, and the last old member gets none", () =>
   inVirtualTime(Effect.gen(function*() {
     const { isReadyWithin, restart, write } = yield* setUp()
     yield* Effect.all([restart("n1", 17), Effect.sleep(3000), write("n3"), Effect.sleep(1000)])
@@ -59,7 +59,7 @@ it.effect("a second upgraded member ends the suspension of the first", () =>
     yield* restart("n2", 17)
     for (const id of ["n1", "n2"]) assert.isTrue(yield* isReadyWithin(id, 10))
     yield* Effect.andThen(write("n2"), Effect.sleep(1000))
-    assert.isFalse(yield* isReadyWithin("n3", 10))
+    assert.isTrue(yield* isReadyWithin("n3", 10))
     yield* restart("n3", 17)
     for (const id of ["n3", "n2", "n1"]) assert.isTrue(yield* isReadyWithin(id, 10))
   })))
@@ -83,6 +83,14 @@ it.effect("an upgrade whose writes are equal completes", () =>
       yield* Fiber.interrupt(writes)
     }
     assert.isEmpty(logged(/out of service/))
+  })))
+
+it.effect("an upgraded member serves queries while its readiness waits", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { isReadyWithin, restart } = yield* setUp()
+    const { raft } = yield* restart("n1", 17)
+    assert.isTrue(Option.isSome(yield* Effect.timeoutOption(raft.read(undefined), 1000)))
+    assert.isFalse(yield* isReadyWithin("n1", 0.5))
   })))
 
 it.effect("an upgraded member without a leader serves stale reads", () =>
