@@ -5,12 +5,18 @@ import type { LogCommand } from "../../statements/protocol/statement.ts"
 const maxRemembered = 1000
 const maxNamed = 5
 
+/** How much of a statement is kept, in UTF-16 code units. */
+const maxKept = 512
+
 const comparison = "a comparison of all rows, after an earlier write has stored different values"
 
 const textsOf = (command: LogCommand): ReadonlyArray<string> => {
-  if ("steps" in command) return command.steps.map(({ sql }) => `\`${redact(sql)}\``)
+  if ("steps" in command) return command.steps.map(({ sql }) => sql.slice(0, maxKept))
   return command.kind === "verify" || command.kind === "verifyRange" ? [comparison] : []
 }
+
+/** Redacting is too slow for every write, so it waits until a vote is lost. */
+const describe = (text: string): string => text === comparison ? text : `\`${redact(text)}\``
 
 export class UndecidedStatements {
   #statements: Array<{ readonly index: number; readonly text: string }> = []
@@ -28,7 +34,8 @@ export class UndecidedStatements {
 
   /** Lists the texts of the statements up to entry `last`, without any values. Empty if none is known. */
   describeUpTo(last: number): string {
-    const texts = [...new Set(this.#statements.filter(({ index }) => index <= last).map(({ text }) => text))]
+    const kept = new Set(this.#statements.filter(({ index }) => index <= last).map(({ text }) => text))
+    const texts = [...new Set([...kept].map(describe))]
     return [...texts.slice(0, maxNamed), ...texts.length > maxNamed ? [`${texts.length - maxNamed} more`] : []]
       .join(" or ")
   }
