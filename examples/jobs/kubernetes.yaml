@@ -18,6 +18,8 @@
 #     kubectl wait pdb/jobs --for=jsonpath='{.status.disruptionsAllowed}'=1 --timeout=5m &&
 #       kubectl apply -f kubernetes.yaml
 #
+# To undo a rollout whose first pod never becomes ready, apply the previous file without that wait, which would fail.
+#
 # A node's ID is its pod's name plus a suffix that is created with the volume. A pod refuses another pod's volume, or a
 # clone of it, so keep the StatefulSet's name. The membership follows RAFT_PEERS:
 #
@@ -103,7 +105,8 @@ metadata: { name: jobs }
 spec: { minAvailable: 2, selector: { matchLabels: { app: jobs } } }
 ---
 # A backup at 03:15 every night. It deletes all but the last 14, and only once the new one is complete and verified.
-# To take one now, run `kubectl create job backup-now --from=cronjob/jobs-backup`.
+# To take one now, run `kubectl create job backup-$(date +%s) --from=cronjob/jobs-backup`. A failed job alerts nobody,
+# so alert if this CronJob's `status.lastSuccessfulTime` is more than a day old.
 apiVersion: batch/v1
 kind: CronJob
 metadata: { name: jobs-backup }
