@@ -4,6 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
 import * as Text from "../../../shared/Text.ts"
 import { kindIn } from "../../capabilities/timeCapabilities.ts"
 import { dateAt } from "../../clocks/calendar.ts"
@@ -13,6 +14,7 @@ import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import * as CallSpans from "../../observability/tracing/callSpans.ts"
 import { isObject } from "../../schema/ast/shape.ts"
 import * as PayloadDefaults from "../../schema/defaults/payloadDefaults.ts"
+import { copierOf } from "../../schema/values/compiledCopy.ts"
 import { copyOf } from "../../schema/values/resultCopy.ts"
 import type { Change } from "../definition/changeStream.ts"
 import { callable } from "../definition/commandVersions.ts"
@@ -68,9 +70,10 @@ export const make = <Options>(
 export const queryCompletion = (
   query: Operation | undefined
 ): (returned: unknown) => Effect.Effect<unknown, unknown> => {
-  if (query?.error === undefined) return (reply) => Effect.succeed(copyOf(reply))
+  const copy = query === undefined ? copyOf : copierOf(query.success.ast)
+  if (query?.error === undefined) return (reply) => Effect.succeed(copy(reply))
   const toResult = QueryErrors.toResult(query)
-  return (returned) => Effect.fromResult(toResult(copyOf(returned)))
+  return (returned) => Effect.fromResult(Result.mapBoth(toResult(returned), { onFailure: copyOf, onSuccess: copy }))
 }
 
 const resultOf = (exit: Parameters<Resume>[0], hasErrors: boolean): Effect.Effect<unknown, unknown> => {

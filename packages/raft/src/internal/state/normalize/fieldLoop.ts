@@ -4,8 +4,8 @@
  * V8 cannot optimize the property accesses of a loop that all structs share, so each struct gets a generated function.
  * The loop has the same results, and runs where code generation is forbidden.
  */
+import { generate } from "../../primitives/generate.ts"
 import { tryOr } from "../../primitives/resourceErrors.ts"
-import { generate } from "../../schema/codec/parsers/generate.ts"
 import type { Accept, Findings } from "./stateRule.ts"
 
 export type Fields = Record<string, unknown>

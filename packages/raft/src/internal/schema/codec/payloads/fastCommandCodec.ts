@@ -8,9 +8,9 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as Text from "../../../../shared/Text.ts"
+import { generate } from "../../../primitives/generate.ts"
 import { isTrusted } from "../../ast/schemaAst.ts"
 import * as CompiledParsers from "../parsers/compiledParsers.ts"
-import { generate } from "../parsers/generate.ts"
 
 export interface FastCommandCodec {
   /** Encodes the command. Returns undefined if the payload does not match its schema. */
