@@ -1,7 +1,8 @@
 /** Adds the bundle that servers load to a published package. See `docs/internals/decisions/bundled-packages.md`. */
 import { writeFileSync } from "node:fs"
-import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path"
+import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path"
 import { build, type BuildOptions, type Plugin, type Rolldown } from "vite"
+import { bundledLicenses } from "./licenses.ts"
 import { buildVersion, manifestOf } from "./packages.ts"
 
 /** Runs Rolldown through Vite, for Node.js. */
@@ -66,16 +67,32 @@ const conditionsOf = (path: string) =>
 const mapPaths = (paths: object | undefined, change: (path: string) => unknown) =>
   paths && Object.fromEntries(Object.entries(paths).map(([name, path]) => [name, change(String(path))]))
 
-/** Bundles the package in `source` into the copy that `copyPackage` has made in `target`. */
-export const bundlePackage = async (source: string, target: string): Promise<void> => {
-  const manifest = manifestOf(target)
-  const entries = Object.values({ ...manifest.exports, ...manifest.bin })
-    .flatMap((path) => /^\.\/dist\/(.+)\.js$/.exec(String(path))?.[1] ?? [])
-  await bundle(resolve(source), {
+/** The names of the modules that a manifest's `exports` or `bin` point to. */
+const modulesOf = (paths: object = {}): ReadonlyArray<string> =>
+  Object.values(paths).flatMap((path) => /^\.\/dist\/(.+)\.js$/.exec(String(path))?.[1] ?? [])
+
+const inputOf = (source: string, names: ReadonlyArray<string>) =>
+  Object.fromEntries(names.map((name) => [name, resolve(source, "src", `${name}.ts`)]))
+
+/**
+ * A source map refers to the package's own files in the copy. It labels the file of another package with that package's
+ * name, because the installed version may differ.
+ */
+const sourcePaths = (source: string) => (path: string, map: string): string => {
+  const file = resolve(dirname(map), path)
+  const [folder = "", ...rest] = relative(dirname(source), file).split(sep)
+  if (rest[0] !== "src") return /.*[\\/]node_modules[\\/](.+)/.exec(file)?.[1] ?? basename(file)
+  return join(folder === basename(source) ? ".." : manifestOf(join(dirname(source), folder)).name, ...rest)
+}
+
+/** Bundles each import path. Other packages stay external, so that an application loads one copy of each. */
+const bundleExports = (source: string, target: string) => {
+  const { exports, name } = manifestOf(target)
+  return bundle(resolve(source), {
     outDir: resolve(target, "bundle"),
     sourcemap: true,
     rolldownOptions: {
-      input: Object.fromEntries(entries.map((name) => [name, resolve(source, "src", `${name}.ts`)])),
+      input: inputOf(source, modulesOf(exports)),
       external: (id) => !/^[.\0]/.test(id) && !isAbsolute(id),
       preserveEntrySignatures: "strict",
       output: {
@@ -83,16 +100,42 @@ export const bundlePackage = async (source: string, target: string): Promise<voi
         // The CLI finds its manifest in the parent folder.
         chunkFileNames: "[name]-[hash].js",
         // A node needs most of the core. Other packages have entries with optional or costly imports.
-        codeSplitting: { groups: manifest.name === "effect-raft" ? [{ name: "core" }] : [] },
+        codeSplitting: { groups: name === "effect-raft" ? [{ name: "core" }] : [] },
         comments: { jsdoc: false },
         minifyInternalExports: false,
-        // The maps refer to the sources in the copy.
         sourcemapExcludeSources: true,
-        sourcemapPathTransform: (path, map) =>
-          relative(dirname(map), resolve(target, relative(source, resolve(dirname(map), path))))
+        sourcemapPathTransform: sourcePaths(source)
       }
     }
   }, [embeddedWorkers, eagerDriver, reportedVersion(source)])
+}
+
+/** Adds an executable that imports only built-in modules, and the licenses of the packages that it contains. */
+const bundleExecutable = (source: string, target: string, name: string) =>
+  bundle(resolve(source), {
+    outDir: resolve(target, "bundle"),
+    emptyOutDir: false,
+    sourcemap: true,
+    rolldownOptions: {
+      input: inputOf(source, [name]),
+      output: {
+        entryFileNames: "[name].js",
+        chunkFileNames: `${name}-[name]-[hash].js`,
+        // What only `import()` reaches stays in other chunks. Most commands need neither SQL nor the driver.
+        codeSplitting: { groups: [{ name: "core", tags: ["$initial"] }] },
+        comments: { legal: true, annotation: false, jsdoc: false },
+        minifyInternalExports: false,
+        sourcemapExcludeSources: true,
+        sourcemapPathTransform: sourcePaths(source)
+      }
+    }
+  }, [embeddedWorkers, reportedVersion(source), bundledLicenses(`${name}.LICENSES.txt`)])
+
+/** Bundles the package in `source` into the copy that `copyPackage` has made in `target`. */
+export const bundlePackage = async (source: string, target: string): Promise<void> => {
+  const manifest = manifestOf(target)
+  await bundleExports(source, target)
+  for (const name of modulesOf(manifest.bin)) await bundleExecutable(source, target, name)
   const bundled = {
     ...manifest,
     exports: mapPaths(manifest.exports, conditionsOf),

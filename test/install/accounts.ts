@@ -1,4 +1,4 @@
-/** Runs a copy of the accounts example as a single node, in a project that has installed the packages. */
+/** Runs a copy of the accounts example as a single node, and reads its database through the installed CLI. */
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { cpSync } from "node:fs"
@@ -26,4 +26,9 @@ export const runAccounts = Effect.fnUntraced(function*(cwd: string) {
   assert.deepStrictEqual(sender, { id: 1, owner: "Ada", balance: 70 })
   yield* awaitOutput("sent the receipt for transfer rent")
   yield* awaitOutput("recorded the daily total")
+
+  const cli = (...args: ReadonlyArray<string>) =>
+    Application.run(cwd, ["effect-raft", ...args, "--nodes", `127.0.0.1:${raft}`])
+  assert.include(yield* cli("sql", "SELECT owner, balance FROM accounts", "--csv"), `"Grace",130`)
+  assert.include(yield* cli("sql", "export", "exported.db"), "Exported the database")
 }, Effect.scoped)

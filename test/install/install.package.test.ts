@@ -20,7 +20,7 @@ describe("a project that has installed the tarballs", () => {
   it.live("runs the other README examples on the oldest supported version of Effect", () =>
     Effect.flatMap(Installation.withOldestEffect, runReadmesOnOldestEffect))
 
-  it.live("runs the accounts example", () => Effect.flatMap(Installation.application, runAccounts))
+  it.live("runs the accounts example with the CLI", () => Effect.flatMap(Installation.application, runAccounts))
 
   it.live("runs the auctions example with the CLI", () => Effect.flatMap(Installation.application, runAuctions))
 

@@ -10,6 +10,7 @@ import { runAccounts } from "./accounts.ts"
 import { runDrizzleKit } from "./drizzleKit.ts"
 import { tarballs } from "./Installation.ts"
 import { newer, runReadmes, runReadmesOnOldestEffect } from "./readmes.ts"
+import { runRehearsal } from "./rehearsal.ts"
 
 const run = (cwd: string, command: string, ...args: ReadonlyArray<string>) => Application.run(cwd, [command, ...args])
 
@@ -50,6 +51,7 @@ describe("an empty project", () => {
       yield* npm(12, directory, "ls")
       yield* runReadmes(directory, [newer])
       yield* runAccounts(directory)
+      runRehearsal(directory)
     }), timeout)
 
   it.live(
@@ -82,6 +84,7 @@ describe("an empty project", () => {
         const directory = yield* project
         yield* run(directory, "npx", "-y", "pnpm@12", "add", ...oldest, "@types/node@24", ...yield* tarballs)
         yield* runReadmesOnOldestEffect(directory)
+        runRehearsal(directory)
       }),
     timeout
   )

@@ -1,7 +1,8 @@
 /**
  * Loads a public module of `@effect-raft/sql` or `@effect-raft/stores` on demand. Both are optional peer dependencies,
  * and need newer versions of Node or Effect than the CLI does. The CLI may therefore import only their types
- * statically.
+ * statically. The published executable contains both packages, but a program that imports the CLI's modules may lack
+ * them.
  */
 import * as Effect from "effect/Effect"
 import { type Failure, nothingChanged } from "./terminal/failure.ts"

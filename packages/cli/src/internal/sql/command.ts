@@ -9,8 +9,7 @@ export const command = Console.command.pipe(
   Command.withShortDescription("Query and operate the database of @effect-raft/sql"),
   Command.withDescription(
     "Runs statements, a script or a shell on a cluster's database, read-only unless --write is given. Exit codes: 0 "
-      + "success, 1 a write was or may have been committed before the failure, 2 failure (nothing changed). "
-      + "@effect-raft/sql must be installed alongside the CLI."
+      + "success, 1 a write was or may have been committed before the failure, 2 failure (nothing changed)."
   ),
   Command.withExamples([
     { command: "effect-raft sql \"SELECT * FROM accounts\" --csv", description: "Print a table as CSV" },
