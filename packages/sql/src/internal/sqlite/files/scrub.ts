@@ -23,27 +23,85 @@ const statistics = "temp.effect_raft_pages"
 export const prepare = (database: DatabaseSync): void =>
   database.exec(`CREATE VIRTUAL TABLE ${statistics} USING dbstat(main)`)
 
+/** SQLite never uses the page at this offset. */
+const lockByteOffset = 2 ** 30
+
+const roots = "SELECT 1 AS rootpage UNION ALL SELECT CAST(rootpage AS REAL) FROM main.sqlite_schema WHERE rootpage > 0"
+
+type ReadPage = (number: number) => Buffer
+
+/** `start` is the offset of the B-tree page's header. */
+const isLeaf = (page: Buffer, start: number): boolean => (page.readUInt8(start) & 8) !== 0
+
+/** An interior page's header has its last child, and each of its cells starts with another. */
+const childrenOf = (page: Buffer, start: number): ReadonlyArray<number> => {
+  const children = [page.readUInt32BE(start + 8)]
+  const end = Math.min(page.length, start + 12 + 2 * page.readUInt16BE(start + 3))
+  for (let at = start + 12; at < end; at += 2) {
+    const cell = page.readUInt16BE(at)
+    if (cell + 4 <= page.length) children.push(page.readUInt32BE(cell))
+  }
+  return children
+}
+
 export class Scrubber {
   /** For each page number: `bTree`, or the number of unused bytes at the end of the page. */
   readonly #unused: Int32Array
   readonly #usableBytes: number
 
   /** `readPage` returns a page of the state that `database` sees. */
-  constructor(database: DatabaseSync, pageCount: number, readPage: (number: number) => Buffer) {
+  constructor(database: DatabaseSync, pageCount: number, readPage: ReadPage) {
     const header = readPage(1)
-    const usable = this.#usableBytes = pageSizeIn(header) - header.readUInt8(20)
-    const unused = this.#unused = new Int32Array(pageCount + 1)
-    const used = database.prepare(`SELECT pageno, iif(pagetype = 'overflow', unused, ${bTree}) AS unused
-      FROM ${statistics} WHERE pagetype <> 'overflow' OR unused > 0`)
-    for (const row of used.iterate()) unused[Number(row["pageno"])] = Number(row["unused"])
-    // Each trunk page of the freelist has the next trunk, a count, and that many leaf pages.
-    for (let number = header.readUInt32BE(32), left = pageCount; number > 0 && left > 0; left--) {
+    const pageSize = pageSizeIn(header)
+    this.#usableBytes = pageSize - header.readUInt8(20)
+    this.#unused = new Int32Array(pageCount + 1)
+    let others = pageCount - (pageCount * pageSize > lockByteOffset ? 1 : 0)
+    for (const { rootpage } of database.prepare(roots).all()) others -= this.#markTree(Number(rootpage), readPage)
+    others -= this.#markFreelist(header.readUInt32BE(32), readPage)
+    if (others > 0) this.#markOverflow(database, others)
+  }
+
+  /** Marks the pages of a B-tree, and returns their number. Its leaves have the same depth, so only one is read. */
+  #markTree(root: number, readPage: ReadPage): number {
+    let count = 0
+    let level: Array<number> = []
+    const mark = (number: number) => {
+      if (number === 0 || this.#unused[number] !== 0) return
+      this.#unused[number] = bTree
+      level.push(number)
+    }
+    for (mark(root); level.length > 0;) {
+      const parents = level
+      level = []
+      count += parents.length
+      for (const number of parents) {
+        const [page, start] = [readPage(number), number === 1 ? headerBytes : 0]
+        if (isLeaf(page, start)) break
+        childrenOf(page, start).forEach(mark)
+      }
+    }
+    return count
+  }
+
+  /** Marks the free pages, and returns their number. A trunk page has the next trunk, a count, and that many leaves. */
+  #markFreelist(first: number, readPage: ReadPage): number {
+    const [unused, usable] = [this.#unused, this.#usableBytes]
+    let count = 0
+    for (let number = first; number > 0 && count < unused.length; count++) {
       const trunk = readPage(number)
       const end = Math.min(usable, 8 + 4 * trunk.readUInt32BE(4))
-      for (let at = 8; at + 4 <= end; at += 4) unused[trunk.readUInt32BE(at)] = usable
+      for (let at = 8; at + 4 <= end; at += 4, count++) unused[trunk.readUInt32BE(at)] = usable
       unused[number] = usable - end
       number = trunk.readUInt32BE(0)
     }
+    return count
+  }
+
+  /** Only a leaf's cells locate its overflow pages, so this reads the database until it has found `limit` of them. */
+  #markOverflow(database: DatabaseSync, limit: number): void {
+    const overflow = database.prepare(`SELECT pageno, unused FROM (
+      SELECT pageno, unused FROM ${statistics} WHERE pagetype = 'overflow' LIMIT ?) WHERE unused > 0`)
+    for (const { pageno, unused } of overflow.iterate(BigInt(limit))) this.#unused[Number(pageno)] = Number(unused)
   }
 
   isBTree(number: number): boolean {
@@ -56,8 +114,10 @@ export class Scrubber {
     const zero = (from: number, to: number) => page.subarray(from, Math.min(to, usable)).fill(0)
     if (unused !== bTree) return void zero(usable - unused, usable)
     const start = number === 1 ? headerBytes : 0
-    const isLeaf = (page.readUInt8(start) & 8) !== 0
-    zero(start + (isLeaf ? 8 : 12) + 2 * page.readUInt16BE(start + 3), page.readUInt16BE(start + 5) || 65_536)
+    zero(
+      start + (isLeaf(page, start) ? 8 : 12) + 2 * page.readUInt16BE(start + 3),
+      page.readUInt16BE(start + 5) || 65_536
+    )
     // Freeblocks are chained in ascending order. Each starts with the next offset and its own size.
     for (let before = 0, at = page.readUInt16BE(start + 1); at > before && at + 4 <= usable;) {
       zero(at + 4, at + page.readUInt16BE(at + 2))
