@@ -12,12 +12,12 @@ import { realpathSync } from "node:fs"
 import { join } from "node:path"
 import { sizeOfFile } from "./internal/sqlite/files/inspectFile.ts"
 import type { Examined, SnapshotReader } from "./internal/sqlite/files/snapshotReader.ts"
-import type { Check } from "./internal/sqlite/integrity/integrity.ts"
 import { remainingCheck } from "./internal/sqlite/transfer/remainingCheck.ts"
 import { extract } from "./internal/tools/transfer/snapshotDatabase.ts"
 import { failed, type SqlFileError } from "./internal/tools/transfer/sqlFileError.ts"
 import * as TaskProcess from "./internal/tools/transfer/taskProcess.ts"
 import * as Workspace from "./internal/tools/transfer/workspace.ts"
+import type { Call } from "./internal/workers/calls.ts"
 
 /**
  * The result of checking a database.
@@ -59,12 +59,15 @@ const reportOf = (file: string, { finding, found }: Examined): Report => {
   return { bytes, index, term, disk, problem: finding, ...(found.log ?? 0) < 0 && { isDiverged: true } }
 }
 
-const examine = (path: string, check: Check): Effect.Effect<Report, SqlFileError> =>
+const examine = (
+  path: string,
+  check: (call: Call<SnapshotReader, SqlFileError>) => Effect.Effect<Examined, SqlFileError>
+): Effect.Effect<Report, SqlFileError> =>
   Effect.scoped(Effect.gen(function*() {
     // Resolve symbolic links, because the WAL is next to the real file.
     const file = yield* Effect.try({ try: () => realpathSync(path), catch: failed })
     const call = yield* TaskProcess.start<SnapshotReader>({ file, writes: false, scans: true })
-    return reportOf(file, yield* call("examine", check))
+    return reportOf(file, yield* check(call))
   }))
 
 /**
@@ -73,7 +76,7 @@ const examine = (path: string, check: Check): Effect.Effect<Report, SqlFileError
  * @category constructors
  * @since 0.5.0
  */
-export const checkFile = (path: string): Effect.Effect<Report, SqlFileError> => examine(path, "integrity_check")
+export const checkFile = (path: string): Effect.Effect<Report, SqlFileError> => examine(path, (call) => call("examine"))
 
 /**
  * Options for `checkSnapshot`.
@@ -106,7 +109,8 @@ export const checkSnapshot = <E>(
     const file = workspace.path("database")
     const index = yield* extract(workspace, LogReplay.make(), snapshot, file)
     if (index === undefined) return undefined
-    const report = yield* examine(file, remainingCheck(file, index, isStateChecked))
+    const check = remainingCheck(file, index, isStateChecked)
+    const report = yield* examine(file, (call) => call("examineCopy", check))
     const isEmptied = report.index === 0 && index > 0
     return isEmptied ? { ...report, problem: `it is empty, but should contain entry ${index}` } : report
   }))

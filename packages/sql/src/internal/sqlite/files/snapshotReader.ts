@@ -136,11 +136,18 @@ export class SnapshotReader {
   }
 
   /** Checks a file that may be of any kind, without changing it or creating files next to it. */
-  examine(check: Check = "integrity_check"): Examined {
+  examine(): Examined {
     // A file with an empty WAL is read without locks, so a concurrent write can look like corruption. A finding counts
     // only if a second pass agrees.
-    const first = examineOnce(this.#file, check)
-    return first.finding === undefined && first.found.kind !== "foreign" ? first : examineOnce(this.#file, check)
+    const first = examineOnce(this.#file, findCorruption)
+    return first.finding === undefined && first.found.kind !== "foreign"
+      ? first
+      : examineOnce(this.#file, findCorruption)
+  }
+
+  /** Like `examine`, for a temporary copy. Nothing else writes or truncates it, so it is checked once, and mapped. */
+  examineCopy(check: Check): Examined {
+    return examineOnce(this.#file, (database) => whileMapped(database, () => findCorruption(database, check)))
   }
 
   get #state(): Opened {
@@ -161,12 +168,12 @@ export class SnapshotReader {
   }
 }
 
-const examineOnce = (file: string, check: Check): Examined => {
+const examineOnce = (file: string, find: (database: DatabaseSync) => string | undefined): Examined => {
   const found = inspectFile(file)
   if (found.kind !== "replica") return { found, finding: undefined }
   return closing(new DatabaseSync(urlOf(file), { readOnly: true }), (database) => {
     const lostWrites = found.isCorrupt ? "it has lost writes, because the file or its -wal file was damaged" : undefined
-    return { found, finding: findCorruption(database, check) ?? findTruncation(database) ?? lostWrites }
+    return { found, finding: find(database) ?? findTruncation(database) ?? lostWrites }
   })
 }
 

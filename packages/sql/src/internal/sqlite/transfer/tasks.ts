@@ -232,7 +232,7 @@ export class TransferTasks {
   makePlain(file: string): TaskResult {
     return attempt(() =>
       using(file, (database) => {
-        assertPagesIntact(database)
+        whileMapped(database, assertPagesIntact)
         const warnings = formatWarnings(database)
         removeInternalTables(database)
         const omitted = reindex(database).map((broken) => {
@@ -247,7 +247,7 @@ export class TransferTasks {
 
   compact(file: string, target: string): TaskResult {
     return attempt(() => {
-      using(file, (database) => compactInto(database, target))
+      using(file, (database) => whileMapped(database, () => compactInto(database, target)))
       return []
     })
   }
