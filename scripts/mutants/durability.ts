@@ -206,9 +206,9 @@ export const durability: ReadonlyArray<Row> = [
   },
   {
     name: "backup-is-not-read-again",
-    file: "storage/Backup.ts",
-    find: "Effect.scoped(open(tempPath))",
-    replace: "Effect.void",
+    file: "storage/backupWriter.ts",
+    find: "yield* verify",
+    replace: "void verify",
     removes: "verifies a backup before renaming it",
     test: "packages/storage/test/Backup.system.test.ts"
   },
@@ -222,15 +222,15 @@ export const durability: ReadonlyArray<Row> = [
   },
   {
     name: "corrupt-backup-is-restored",
-    file: "storage/Backup.ts",
-    find: "if (!Checksum.matches({ size, checksum }, description))",
-    replace: "if (checksum < 0)",
+    file: "storage/backupReader.ts",
+    find: "if (!Checksum.matches(measured, description))",
+    replace: "if (measured.checksum < 0)",
     removes: "verifies the checksum of a backup"
   },
   {
     name: "frame-checksum-is-not-compared",
     file: "transport/Frame.ts",
-    find: "checksumOf(bytes, start, end) !== u32At(bytes, offset + 8)",
+    find: "Checksum.crc32(bytes, 0, start, end) !== u32At(bytes, offset + 8)",
     replace: "end < start",
     removes: "verifies the checksum of a frame"
   },

@@ -13,43 +13,22 @@ import * as Checksum from "effect-raft/shared/Checksum"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
-import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { dirname, resolve } from "node:path"
+import { resolve } from "node:path"
 import type { NotAStorage } from "./Inspection.ts"
+import { type BackupError, backupError } from "./internal/backup/backupError.ts"
 import * as BackupFormat from "./internal/backup/backupFormat.ts"
+import * as BackupReader from "./internal/backup/backupReader.ts"
 import * as BackupSource from "./internal/backup/backupSource.ts"
+import * as BackupWriter from "./internal/backup/backupWriter.ts"
 import * as CheckedState from "./internal/backup/checkedState.ts"
 import * as Divergence from "./internal/backup/divergence.ts"
 import * as TemporaryFile from "./internal/backup/temporaryFile.ts"
-import { crc32 } from "./internal/disk/crc32.ts"
 import * as DeadBuffers from "./internal/disk/deadBuffers.ts"
-import { Disk } from "./internal/disk/disk.ts"
-import { failed, writeAll } from "./internal/disk/file.ts"
+import { failed } from "./internal/disk/file.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
-import * as NewFile from "./NewFile.ts"
 
-/**
- * A backup could not be created or opened. No partial file is left behind.
- *
- * - `NoSnapshot`: the node has not taken a snapshot yet. `Raft.snapshot` takes one.
- * - `TooOld`: the node's snapshot ends before the index `atLeast`.
- * - `NoState`: the node is a witness, which has no state.
- * - `Exists`: the target file already exists, or a later backup is writing it.
- * - `Damaged`: the file is corrupt or is not a backup, or the node's state may have diverged; see `allowsDiverged`.
- *
- * @category errors
- * @since 0.1.0
- */
-export class BackupError extends Schema.TaggedError<BackupError>()("BackupError", {
-  reason: Schema.Literals(["NoSnapshot", "TooOld", "NoState", "Exists", "Damaged"]),
-  path: Schema.String,
-  detail: Schema.String
-}) {
-  override get message() {
-    return `${this.path}: ${this.detail}`
-  }
-}
+export { BackupError } from "./internal/backup/backupError.ts"
 
 /**
  * The metadata in the first line of a backup file.
@@ -156,7 +135,7 @@ export const read = Effect.fnUntraced(
 )
 
 const checksumOf = <E>(bytes: Stream.Stream<Uint8Array, E>) =>
-  Stream.runFold(bytes, () => 0, (sum, chunk) => crc32(chunk, sum))
+  Stream.runFold(bytes, () => 0, (sum, chunk) => Checksum.crc32(chunk, sum))
 
 type Owner = Pick<Identity, "cluster" | "node">
 
@@ -195,7 +174,7 @@ export const receive = Effect.fnUntraced(function*<E>(
     let measured = { size: 0, checksum: 0 }
     const hashed = Stream.tap(bytes, (chunk) => Effect.sync(() => {
       DeadBuffers.collectIfDue(measured.size)
-      measured = { size: measured.size + chunk.length, checksum: crc32(chunk, measured.checksum) }
+      measured = { size: measured.size + chunk.length, checksum: Checksum.crc32(chunk, measured.checksum) }
     }))
     const end = Stream.suspend(() =>
       Checksum.matches(measured, snapshot)
@@ -219,17 +198,9 @@ export const receive = Effect.fnUntraced(function*<E>(
  * @since 0.3.0
  */
 export const save = Effect.fnUntraced(function*<E>({ bytes, description, entriesBehind }: Reading<E>, file: string) {
-  const path = resolve(file)
-  yield* assertNew(path)
-  yield* write(path, bytes)
+  yield* BackupWriter.write(resolve(file), bytes, () => Effect.void)
   const result: Made = { description, entriesBehind }
   return result
-})
-
-const exists = (path: string) => backupError("Exists", path, "the file already exists")
-
-const assertNew = Effect.fnUntraced(function*(path: string) {
-  if (yield* (yield* Disk).exists(path)) return yield* exists(path)
 })
 
 /**
@@ -241,12 +212,9 @@ const assertNew = Effect.fnUntraced(function*(path: string) {
  */
 export const make = (options: Options): Effect.Effect<Made, BackupError | NotAStorage | StorageError> =>
   Effect.scoped(Effect.gen(function*() {
-    yield* assertNew(resolve(options.file))
+    yield* BackupWriter.assertNew(resolve(options.file))
     return yield* save(yield* read(options), options.file)
   }))
-
-const backupError = (reason: BackupError["reason"], path: string, detail: string) =>
-  new BackupError({ reason, path, detail })
 
 const descriptionOf = Effect.fnUntraced(function*({ cluster, node }: Owner, snapshot: Log.Snapshot) {
   const { checksum, index, membership: { format = 0, members, origin, voters }, size, term } = snapshot
@@ -266,43 +234,6 @@ const descriptionOf = Effect.fnUntraced(function*({ cluster, node }: Owner, snap
     ...(origin !== undefined && { origin })
   }
   return description
-})
-
-/** Bytes written between fsyncs. A single fsync at the end would stall a node on the same disk. */
-const syncBytes = 16 * 1024 * 1024
-
-/** Writes a temporary file, reads it back to verify it, and renames it. */
-const write = Effect.fnUntraced(function*<E>(path: string, bytes: Stream.Stream<Uint8Array, E>) {
-  const disk = yield* Disk
-  const tempPath = yield* TemporaryFile.prepare(path)
-  const copy = Effect.scoped(Effect.gen(function*() {
-    const file = yield* disk.open(tempPath, "empty")
-    let end = 0
-    let synced = 0
-    yield* Stream.runForEach(bytes, (chunk) =>
-      Effect.gen(function*() {
-        yield* writeAll(file, [chunk], end)
-        end += chunk.length
-        if (end - synced < syncBytes) return
-        yield* file.syncData
-        synced = end
-      }))
-  }))
-  const verifyAndPublish = Effect.catchTag(
-    Effect.andThen(Effect.scoped(open(tempPath)), NewFile.publish(tempPath, path)),
-    "StorageError",
-    Effect.fnUntraced(function*(error) {
-      // The directory's fsync follows the rename, so the temporary file is expected to be gone.
-      const isDirectoryError = error.reason._tag === "Failed" && error.reason.path === dirname(path)
-      if (isDirectoryError || (yield* disk.exists(tempPath))) return yield* error
-      return yield* backupError("Exists", path, "its temporary file was deleted, probably by another backup")
-    })
-  )
-  const publish = Effect.andThen(copy, verifyAndPublish)
-  yield* Effect.onError(
-    Effect.flatMap(publish, (isNew) => isNew ? Effect.void : exists(path)),
-    () => Effect.ignore(disk.remove(tempPath))
-  )
 })
 
 /**
@@ -330,13 +261,6 @@ export interface Backup {
   readonly isChecksumMissing?: true
 }
 
-const openHeader = Effect.fnUntraced(function*(path: string) {
-  const file = yield* (yield* Disk).open(resolve(path), "read")
-  const header = yield* BackupFormat.readHeader(file)
-  if (typeof header === "string") return yield* backupError("Damaged", file.path, header)
-  return { file, ...header }
-})
-
 /**
  * Reads the description of a backup without verifying the snapshot data.
  *
@@ -344,7 +268,7 @@ const openHeader = Effect.fnUntraced(function*(path: string) {
  * @since 0.3.0
  */
 export const describe = (path: string): Effect.Effect<Description, BackupError | StorageError> =>
-  Effect.scoped(Effect.map(openHeader(path), ({ description }) => description))
+  Effect.scoped(Effect.map(BackupReader.openHeader(path), ({ description }) => description))
 
 /**
  * Options for `openWith`.
@@ -375,16 +299,9 @@ export const open = (path: string) => openWith(path, {})
  * @since 0.7.0
  */
 export const openWith = Effect.fnUntraced(function*(path: string, { reusesBuffer = false }: OpenOptions) {
-  const { description, file, start } = yield* openHeader(path)
-  const size = (yield* file.size) - start
-  if (size !== description.size) {
-    return yield* backupError("Damaged", file.path, `it contains ${size} bytes of state instead of ${description.size}`)
-  }
+  const { description, file, start, verify } = yield* BackupReader.open(path)
+  const checksum = yield* verify
   const bytes = BackupFormat.stream(file, start, reusesBuffer)
-  const checksum = yield* checksumOf(BackupFormat.stream(file, start, true))
-  if (!Checksum.matches({ size, checksum }, description)) {
-    return yield* backupError("Damaged", file.path, "checksum mismatch")
-  }
   const backup: Backup = {
     description: { ...description, checksum },
     bytes,

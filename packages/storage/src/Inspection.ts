@@ -12,13 +12,13 @@
  * @since 0.1.0
  */
 import { Log, type Membership, type State } from "effect-raft/engine"
+import { crc32 } from "effect-raft/shared/Checksum"
 import * as StateFiles from "effect-raft/shared/StateFiles"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Divergence from "./internal/backup/divergence.ts"
 import * as InterruptedRestore from "./internal/backup/interruptedRestore.ts"
-import { crc32 } from "./internal/disk/crc32.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
 import { type InspectionResult, isDamage, type NotAStorage } from "./internal/inspection/inspectionResult.ts"
 import * as SnapshotFiles from "./internal/inspection/snapshotFiles.ts"

@@ -18,7 +18,6 @@
  */
 import * as Checksum from "effect-raft/shared/Checksum"
 import { Buffer } from "node:buffer"
-import { crc32 } from "node:zlib"
 import { u32At } from "./internal/wire/byteReader.ts"
 import { putU32 } from "./internal/wire/byteWriter.ts"
 import { WireError } from "./internal/wire/wireError.ts"
@@ -58,12 +57,6 @@ export const Kind = {
   message: 16
 } as const
 
-/** Up to this many bytes, computing the checksum in JavaScript is faster than calling zlib. */
-const maxJsChecksumBytes = 128
-
-const checksumOf = (bytes: Uint8Array, start: number, end: number): number =>
-  end - start <= maxJsChecksumBytes ? Checksum.crc32(bytes, 0, start, end) : crc32(bytes.subarray(start, end))
-
 const headerCheck = (frame: Uint8Array, offset: number): number => Checksum.crc32(frame, 0, offset, offset + 6) & 0xffff
 
 /** Writes a header, except for the payload checksum. */
@@ -84,10 +77,9 @@ const putHeader = (head: Uint8Array, kind: number, size: number): void => {
  * @since 0.1.0
  */
 export const seal = (kind: number, head: Buffer, tail?: Uint8Array): ReadonlyArray<Uint8Array> => {
-  const start = checksumOf(head, headerBytes, head.length)
+  const start = Checksum.crc32(head, 0, headerBytes, head.length)
   putHeader(head, kind, head.length - headerBytes + (tail?.length ?? 0))
-  // Before Node 24.15, `crc32` can return 0 for an empty array.
-  putU32(head, 8, tail === undefined || tail.length === 0 ? start : crc32(tail, start))
+  putU32(head, 8, tail === undefined ? start : Checksum.crc32(tail, start))
   return tail === undefined ? [head] : [head, tail]
 }
 
@@ -224,7 +216,7 @@ export class FrameDecoder {
   #emit(bytes: Buffer, offset: number, size: number, onFrame: OnFrame): WireError | undefined {
     const start = offset + headerBytes
     const end = offset + size
-    if (checksumOf(bytes, start, end) !== u32At(bytes, offset + 8)) {
+    if (Checksum.crc32(bytes, 0, start, end) !== u32At(bytes, offset + 8)) {
       return new WireError({ reason: "Checksum", detail: "the checksum of a frame does not match" })
     }
     return onFrame(bytes[offset + 5] ?? 0, bytes.subarray(start, end))

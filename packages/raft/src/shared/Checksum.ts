@@ -10,6 +10,21 @@ const table = Uint32Array.from({ length: 256 }, (_, byte) => {
   return value
 })
 
+interface Zlib {
+  readonly crc32?: (bytes: Uint8Array, before: number) => number
+}
+
+declare const process: { readonly getBuiltinModule?: (name: "node:zlib") => Zlib | undefined } | undefined
+
+/** The platform's function, which is about five times as fast. A browser has none. */
+const native = typeof process === "undefined" ? undefined : process.getBuiltinModule?.("node:zlib")?.crc32
+
+/**
+ * Up to this many bytes, the loop is faster than a call to the platform. It also covers empty input, for which Node can
+ * return 0 instead of `before` until 24.15.
+ */
+const maxLoopBytes = 128
+
 /**
  * Computes the CRC-32 of `bytes` from `start` to `end`. To checksum incrementally, pass the previous result as
  * `before`.
@@ -18,6 +33,7 @@ const table = Uint32Array.from({ length: 256 }, (_, byte) => {
  * @since 0.1.0
  */
 export const crc32 = (bytes: Uint8Array, before = 0, start = 0, end: number = bytes.length): number => {
+  if (end - start > maxLoopBytes && native !== undefined) return native(bytes.subarray(start, end), before >>> 0)
   let value = ~before
   for (let index = start; index < end; index++) {
     value = (value >>> 8) ^ (table[(value ^ (bytes[index] ?? 0)) & 0xff] ?? 0)

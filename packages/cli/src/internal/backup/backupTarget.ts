@@ -1,5 +1,6 @@
 /** The destination of a backup: a file, a timestamped series of files, or stdout. */
-import * as Backup from "@effect-raft/storage/Backup"
+import type * as Backup from "@effect-raft/storage/Backup"
+import * as CheckedBackup from "@effect-raft/storage/shared/CheckedBackup"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Schedule from "effect/Schedule"
@@ -56,13 +57,13 @@ export const write = Effect.fnUntraced(function*(source: Source, { keep, pattern
   const comparison = keep === undefined || skipsCompare
     ? RowComparison.unneeded
     : yield* Progress.onTerminal(source.compare, Effect.succeed("comparing the members"))
-  const save = withProgress(Effect.flatMap(source.read(comparison), (read) => Backup.save(read, file)))
+  const save = saveIfIntact(source.read(comparison), file)
   // Retry if a member's rows differ. That member rebuilds its database, which can replace the snapshot mid-download.
   const mayRebuild = comparison._tag === "Compared" && comparison.differing.length > 0
   const saved = yield* Effect.retry(save, { times: mayRebuild ? 2 : 0, schedule: Schedule.spaced("500 millis") })
   const { members, node } = saved.description
-  const hasDatabase = yield* assertIntact(file, node, keep !== undefined)
-  const relevant = hasDatabase && members.length > 1 ? comparison : RowComparison.unneeded
+  if (saved.verdict.database === "unchecked") yield* reportUnchecked(file, saved.verdict.reason, keep !== undefined)
+  const relevant = saved.verdict.database !== "none" && members.length > 1 ? comparison : RowComparison.unneeded
   const objection = RowComparison.objectionTo(relevant, node)
   const pruned = keep === undefined || objection !== undefined ? "" : yield* prune(pattern, keep, file, relevant)
   yield* Output.say(`${print(file, saved)}${pruned}`)
@@ -91,33 +92,44 @@ const prune = Effect.fnUntraced(
   }
 )
 
-/**
- * Checks the SQL database in a new backup, and returns whether the backup has one. If the database is corrupt, deletes
- * the backup and fails. Call this before deleting older backups.
- */
-const assertIntact = Effect.fnUntraced(function*(file: string, node: string, prunes: boolean) {
-  const checking = Effect.flatMap(
-    Backup.openWith(file, { reusesBuffer: true }),
-    (backup) => Verify.checkDatabase(backup, dirname(file))
-  )
-  const verdict = yield* Progress.onTerminal(Effect.scoped(checking), Effect.succeed("checking the backup"))
-  if (verdict.database === "corrupt") {
-    yield* Effect.ignore(Effect.flatMap(FileSystem.FileSystem, (files) => files.remove(file)))
-    const message = `Nothing was backed up: the database in the snapshot of ${node} is corrupt (${verdict.reason}). `
-      + `Back up another node (over the network, with --from), and run \`effect-raft doctor\` on ${node}`
-    return yield* new Failure({ code: 1, sentence: message })
-  }
-  if (verdict.database !== "unchecked") return verdict.database === "intact"
-  const message = `${file} was saved, but its database could not be checked: ${verdict.reason}`
-  yield* prunes
-    ? new Failure({ code: 1, sentence: `${message}. No older backup was deleted` })
+/** Saves a backup, unless it has a SQL database that is corrupt. */
+const saveIfIntact = (reading: Reading, file: string) =>
+  Effect.suspend(() => {
+    let step = copying
+    const saving = Effect.gen(function*() {
+      const read = yield* reading
+      const { description } = read
+      const verdict = yield* CheckedBackup.save(read, file, (bytes) => {
+        step = "checking the backup"
+        return Effect.tap(
+          Verify.checkDatabase({ bytes, description }, dirname(file)),
+          (found) => found.database === "corrupt" ? corrupt(description.node, found.reason) : Effect.void
+        )
+      })
+      return { ...read, verdict }
+    })
+    return withProgress(saving, () => step)
+  })
+
+const corrupt = (node: string, reason: string) => {
+  const message = `Nothing was backed up: the database in the snapshot of ${node} is corrupt (${reason}). `
+    + `Back up another node (over the network, with --from), and run \`effect-raft doctor\` on ${node}`
+  return Effect.fail(new Failure({ code: 1, sentence: message }))
+}
+
+/** An unchecked backup is kept, but must not replace older ones. */
+const reportUnchecked = (file: string, reason: string, prunes: boolean) => {
+  const message = `${file} was saved, but its database could not be checked: ${reason}`
+  return prunes
+    ? Effect.fail(new Failure({ code: 1, sentence: `${message}. No older backup was deleted` }))
     : Output.complain(message)
-  return true
-})
+}
+
+const copying = "copying the snapshot"
 
 /** Reports progress only on a terminal, because cron mails anything written to stderr. */
-const withProgress = <A, E, R>(work: Effect.Effect<A, E, R | Scope.Scope>) =>
-  Progress.onTerminal(Effect.scoped(work), Effect.succeed("copying the snapshot"))
+const withProgress = <A, E, R>(work: Effect.Effect<A, E, R | Scope.Scope>, step = () => copying) =>
+  Progress.onTerminal(Effect.scoped(work), Effect.sync(step))
 
 const writeToStdout = Effect.fnUntraced(function*(reading: Reading) {
   const stdio = yield* Stdio.Stdio

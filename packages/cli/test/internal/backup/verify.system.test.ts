@@ -4,6 +4,7 @@ import * as RetainedLog from "@effect-raft/storage/RetainedLog"
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { Membership } from "effect-raft/engine"
+import { readdirSync } from "node:fs"
 import { crc32 } from "node:zlib"
 import * as SqlNodes from "../../SqlNodes.ts"
 
@@ -62,4 +63,32 @@ it.live("indexes are checked again only by verify, or if their snapshot may neve
       "--before",
       `${description.index + 1}`
     )
+  }))
+
+it.live("a damaged page under a valid checksum gets into neither a backup nor an export", () =>
+  Effect.gen(function*() {
+    const { path, run, start, succeed } = yield* SqlNodes.make
+    const { flags, sql } = yield* start("app")
+    yield* sql`CREATE TABLE notes (text TEXT)`
+    yield* sql`INSERT INTO notes VALUES ('needle')`
+    yield* succeed("backup", path("intact"), ...flags)
+    const { bytes, description } = yield* Backup.open(path("intact"))
+    const state = Buffer.concat(yield* Stream.runCollect(bytes))
+    const offset = state.indexOf("needle")
+    state[offset - (offset - state.indexOf("SQLite format 3")) % 4096] = 0x4d
+    const membership = { ...Membership.make(description.members), format: 2, lastChange: 1 }
+    const snapshot = { ...description, membership, checksum: crc32(state) }
+    const damaged = yield* Backup.receive({ cluster: "app", node: "n1", snapshot, bytes: Stream.make(state) })
+    yield* Backup.save(damaged, path("damaged"))
+    const cluster = ["--cluster", "new", "--members", "n1=n1:1"]
+    yield* succeed("restore", path("damaged"), path("new"), ...cluster, "--skip-database-check")
+
+    const before = readdirSync(path())
+    const backup = ["backup", path("new", "n1"), path("again")]
+    for (const args of [backup, ["sql", "export", path("plain.db"), "--backup", path("damaged")]]) {
+      const { code, err } = yield* run(...args)
+      assert.include(err, "is corrupt")
+      assert.strictEqual(code, 1)
+    }
+    assert.deepStrictEqual(readdirSync(path()), before)
   }))

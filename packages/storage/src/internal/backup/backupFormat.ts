@@ -7,12 +7,12 @@
  * `head -1` prints the description, which includes the size and checksum of the snapshot.
  */
 import { FeatureLevel } from "effect-raft/engine"
+import { crc32 } from "effect-raft/shared/Checksum"
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { crc32 } from "../disk/crc32.ts"
 import * as DeadBuffers from "../disk/deadBuffers.ts"
 import { type File, readAll } from "../disk/file.ts"
 import * as FileVersions from "../fileVersions.ts"

@@ -7,7 +7,6 @@ import type { SnapshotTaken } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { basename, join } from "node:path"
-import { crc32 } from "../disk/crc32.ts"
 import { Disk } from "../disk/disk.ts"
 import { codeOf, corrupt } from "../disk/file.ts"
 import * as OrphanedSnapshots from "../snapshots/orphanedSnapshots.ts"
@@ -51,7 +50,7 @@ export const bytesOf = ({ checksum, path, size }: Named, logSeed: number | undef
     return Stream.range(0, Math.ceil(size / blockSize) - 1).pipe(
       Stream.map((block) => block * blockSize),
       Stream.mapEffect((offset) => read(file, seed, size, offset, Math.min(blockSize, size - offset))),
-      Stream.tap((bytes) => Effect.sync(() => void (sum = crc32(bytes, sum)))),
+      Stream.tap((bytes) => Effect.sync(() => void (sum = Checksum.crc32(bytes, sum)))),
       Stream.concat(
         Stream.suspend(() =>
           sum === checksum || isMissing

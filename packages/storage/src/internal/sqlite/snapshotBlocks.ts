@@ -6,11 +6,10 @@
  * arrives. Blocks of other snapshots are deleted in the background.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
-import { matches } from "effect-raft/shared/Checksum"
+import { crc32, matches } from "effect-raft/shared/Checksum"
 import type { SnapshotChunk, SnapshotTaken, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { crc32 } from "../disk/crc32.ts"
 import * as DeadBuffers from "../disk/deadBuffers.ts"
 import { failed } from "../disk/file.ts"
 import { corruptRow } from "./corruptRows.ts"

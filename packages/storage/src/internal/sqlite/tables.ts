@@ -7,9 +7,9 @@
  * - `blocks`: the snapshots, each under its own ID. The metadata identifies the current one.
  */
 import * as Entries from "effect-raft/Entries"
+import { crc32 } from "effect-raft/shared/Checksum"
 import * as Text from "effect-raft/shared/Text"
 import { Reader, Writer } from "../disk/bytes.ts"
-import { crc32 } from "../disk/crc32.ts"
 import * as FileVersions from "../fileVersions.ts"
 import * as WalRecord from "../wal/walRecord.ts"
 import type { Statement } from "./database.ts"
@@ -43,7 +43,7 @@ export const findApplicationId = statement("PRAGMA application_id")
 export const findSqlTable = statement("SELECT 1 FROM sqlite_schema WHERE name = 'effect_raft'")
 
 const checksum = (key: string, ...parts: ReadonlyArray<string | Uint8Array>): number =>
-  parts.reduce<number>((sum, part) => crc32(part, sum), crc32(key))
+  [key, ...parts].reduce<number>((sum, part) => crc32(typeof part === "string" ? Buffer.from(part) : part, sum), 0)
 
 // ---- facts ----
 

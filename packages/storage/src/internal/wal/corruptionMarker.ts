@@ -8,11 +8,11 @@
  * repaired.
  */
 import type { Log } from "effect-raft/engine"
+import { crc32 } from "effect-raft/shared/Checksum"
 import { Corrupt, type Damaged } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
 import { Reader, stringSize, Writer } from "../disk/bytes.ts"
-import { crc32 } from "../disk/crc32.ts"
 import { Disk } from "../disk/disk.ts"
 import { corrupt } from "../disk/file.ts"
 import * as SmallFile from "../disk/smallFile.ts"

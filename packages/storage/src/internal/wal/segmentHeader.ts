@@ -6,9 +6,9 @@
  * The first 16 bytes (the preamble) have the same layout in every version, so that an older reader recognises a newer
  * file. The header is padded to whole blocks, so that records never share a sector with it.
  */
+import { crc32 } from "effect-raft/shared/Checksum"
 import type { Identity } from "effect-raft/Storage"
 import { Reader, stringSize, Writer } from "../disk/bytes.ts"
-import { crc32 } from "../disk/crc32.ts"
 import * as FileVersions from "../fileVersions.ts"
 
 /** The magic number: a byte with the high bit set, a name, and line endings that a text-mode transfer would change. */

@@ -21,10 +21,9 @@ import { Log, Membership, type State } from "effect-raft/engine"
 import type { Entries } from "effect-raft/Entries"
 import * as MembershipCodec from "effect-raft/MembershipCodec"
 import { type Reach, reachOf } from "effect-raft/Recovery"
-import * as Checksum from "effect-raft/shared/Checksum"
+import { crc32 } from "effect-raft/shared/Checksum"
 import type { StorageWrite } from "effect-raft/Storage"
 import { Reader, stringSize, Writer } from "../disk/bytes.ts"
-import { crc32 } from "../disk/crc32.ts"
 
 export const magic = Buffer.from([0xef, 0x52, 0x45, 0x43])
 const magicNumber = magic.readUInt32LE(0)
@@ -78,20 +77,12 @@ export const encode = (
   writeTrailer(writer, seed, { sequence, reach })
   const { bytes } = writer
   const checksum = isSmall
-    ? checksumOf(bytes, headerSize, bytes.length, seed)
-    : crc32(bytes.subarray(start), crc32(payload, checksumOf(bytes, headerSize, start, seed)))
+    ? crc32(bytes, seed, headerSize, bytes.length)
+    : crc32(bytes.subarray(start), crc32(payload, crc32(bytes, seed, headerSize, start)))
   const size = bytes.length + (isSmall ? 0 : payload.length)
   writeHeader(writer, seed, { sequence, batchPosition, size: size - headerSize, checksum })
   return { buffers: isSmall ? [bytes] : [bytes.subarray(0, start), payload, bytes.subarray(start)], size }
 }
-
-/** Below this size, computing the checksum in JavaScript is faster than calling zlib. */
-const zlibThreshold = 128
-
-const checksumOf = (bytes: Uint8Array, start: number, end: number, previous: number): number =>
-  end - start < zlibThreshold
-    ? Checksum.crc32(bytes, previous, start, end)
-    : crc32(bytes.subarray(start, end), previous)
 
 /** The trailer of a record, with the term and last log position after it. */
 export interface Trailer {
@@ -110,7 +101,7 @@ const writeTrailer = (writer: Writer, seed: number, { reach, sequence }: Trailer
   writer.integer(reach.term)
   writer.integer(reach.last)
   writer.integer(reach.lastTerm)
-  writer.uint32(checksumOf(writer.bytes, end - trailerSize, end - 5, seed))
+  writer.uint32(crc32(writer.bytes, seed, end - trailerSize, end - 5))
   writer.byte(endMarker)
 }
 
@@ -148,7 +139,7 @@ const writeHeader = (writer: Writer, seed: number, { checksum, batchPosition, se
   writer.uint32(checksum)
   writer.at = 0
   writer.uint32(magicNumber)
-  writer.uint32(checksumOf(writer.bytes, 8, headerSize, seed))
+  writer.uint32(crc32(writer.bytes, seed, 8, headerSize))
 }
 
 /** Decodes the header at the start of `bytes`. Undefined if it is invalid. */
