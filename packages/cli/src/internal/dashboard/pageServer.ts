@@ -1,52 +1,15 @@
 /** `effect-raft dashboard`: serves a read-only cluster dashboard on the loopback interface. */
-import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as HttpRouter from "effect/http/HttpRouter"
-import * as HttpServerRequest from "effect/http/HttpServerRequest"
-import * as HttpServerResponse from "effect/http/HttpServerResponse"
-import * as Layer from "effect/Layer"
-import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
-import { createHash } from "node:crypto"
-import { createServer } from "node:http"
 import * as Connect from "../connection/connect.ts"
 import * as History from "../diagnostics/history.ts"
 import * as Status from "../diagnostics/status.ts"
 import * as StatusReport from "../diagnostics/statusReport.ts"
-import { Failure } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Page from "./page.ts"
-import { css } from "./style.ts"
-
-const style = createHash("sha256").update(css).digest("base64")
-
-const headers = {
-  // The page shows operator-supplied names. If one contains markup, this policy blocks scripts and external resources.
-  "content-security-policy": `default-src 'none'; style-src 'sha256-${style}'; frame-ancestors 'none'; base-uri 'none'`,
-  "cache-control": "no-store",
-  "referrer-policy": "no-referrer",
-  "x-content-type-options": "nosniff",
-  refresh: String(Page.interval)
-}
-
-const hosts = ["127.0.0.1", "localhost"]
-
-/** Whether the Host header is a loopback name. Guards against DNS rebinding. */
-const isLoopback = (host: string | undefined): boolean => hosts.includes((host ?? "").replace(/:\d+$/, ""))
-
-/** Serves the HTML that `read` returns. */
-export const route = (read: () => string) =>
-  HttpRouter.add(
-    "GET",
-    "/",
-    Effect.map(HttpServerRequest.HttpServerRequest, (request) =>
-      isLoopback(request.headers["host"])
-        ? HttpServerResponse.text(read(), { contentType: "text/html; charset=utf-8", headers })
-        : HttpServerResponse.empty({ status: 403 }))
-  )
 
 /** Returns an effect that polls the cluster, records a commit index sample and renders the dashboard. */
 export const watch = (cluster: Connect.Cluster) => {
@@ -64,11 +27,6 @@ export const watch = (cluster: Connect.Cluster) => {
   })
 }
 
-const describeListenError = (port: number, cause: unknown): string =>
-  Predicate.hasProperty(cause, "code") && cause.code === "EADDRINUSE"
-    ? `127.0.0.1:${port} is in use. Choose another --port`
-    : `Cannot listen on 127.0.0.1:${port}: ${cause instanceof Error ? cause.message : String(cause)}`
-
 const serve = Effect.fnUntraced(function*(cluster: Connect.Cluster, port: number) {
   const refresh = watch(cluster)
   let page = yield* refresh
@@ -76,12 +34,9 @@ const serve = Effect.fnUntraced(function*(cluster: Connect.Cluster, port: number
     Effect.map(refresh, (next) => void (page = next)),
     Schedule.spaced(`${Page.interval} seconds`)
   )
-  const server = HttpRouter.serve(route(() => page), { disableLogger: true, disableListenLog: true }).pipe(
-    Layer.provide(NodeHttpServer.layer(createServer, { host: "127.0.0.1", port, gracefulShutdownTimeout: 0 })),
-    Layer.build,
-    Effect.mapError(({ cause }) => new Failure({ code: 2, sentence: describeListenError(port, cause) }))
-  )
-  yield* server
+  // Node.js and Effect take long to load their HTTP modules, which no other command needs.
+  const { listen } = yield* Effect.promise(() => import("./listener.ts"))
+  yield* listen(port, () => page)
   yield* Output.say(`Serving the dashboard at http://127.0.0.1:${port} (Ctrl-C to stop)`)
   return yield* refreshLoop
 })

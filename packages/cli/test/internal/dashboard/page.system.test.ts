@@ -5,6 +5,7 @@ import { HttpRouter } from "effect/http"
 import { TestConsole } from "effect/testing"
 import { freePorts } from "../../../../../test/fixtures/freePorts.ts"
 import * as TestNodes from "../../../../raft/test/clusters/TestNodes.ts"
+import * as Listener from "../../../src/internal/dashboard/listener.ts"
 import * as Page from "../../../src/internal/dashboard/page.ts"
 import * as PageServer from "../../../src/internal/dashboard/pageServer.ts"
 import * as Timeline from "../../../src/internal/dashboard/timeline.ts"
@@ -146,7 +147,7 @@ describe("effect-raft dashboard", () => {
   })
 
   it("serves only GET / with a loopback Host header", async () => {
-    const { dispose, handler } = HttpRouter.toWebHandler(PageServer.route(() => "<p>the page</p>"), {
+    const { dispose, handler } = HttpRouter.toWebHandler(Listener.route(() => "<p>the page</p>"), {
       disableLogger: true
     })
     const request = async (host: string, path = "/", method = "GET") =>

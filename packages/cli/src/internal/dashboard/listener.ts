@@ -1,0 +1,53 @@
+/** The HTTP server of the dashboard. */
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import * as Effect from "effect/Effect"
+import * as HttpRouter from "effect/http/HttpRouter"
+import * as HttpServerRequest from "effect/http/HttpServerRequest"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
+import * as Layer from "effect/Layer"
+import * as Predicate from "effect/Predicate"
+import { createHash } from "node:crypto"
+import { createServer } from "node:http"
+import { Failure } from "../terminal/failure.ts"
+import * as Page from "./page.ts"
+import { css } from "./style.ts"
+
+const style = createHash("sha256").update(css).digest("base64")
+
+const headers = {
+  // The page shows operator-supplied names. If one contains markup, this policy blocks scripts and external resources.
+  "content-security-policy": `default-src 'none'; style-src 'sha256-${style}'; frame-ancestors 'none'; base-uri 'none'`,
+  "cache-control": "no-store",
+  "referrer-policy": "no-referrer",
+  "x-content-type-options": "nosniff",
+  refresh: String(Page.interval)
+}
+
+const hosts = ["127.0.0.1", "localhost"]
+
+/** Whether the Host header is a loopback name. Guards against DNS rebinding. */
+const isLoopback = (host: string | undefined): boolean => hosts.includes((host ?? "").replace(/:\d+$/, ""))
+
+/** Serves the HTML that `read` returns. */
+export const route = (read: () => string) =>
+  HttpRouter.add(
+    "GET",
+    "/",
+    Effect.map(HttpServerRequest.HttpServerRequest, (request) =>
+      isLoopback(request.headers["host"])
+        ? HttpServerResponse.text(read(), { contentType: "text/html; charset=utf-8", headers })
+        : HttpServerResponse.empty({ status: 403 }))
+  )
+
+const describeListenError = (port: number, cause: unknown): string =>
+  Predicate.hasProperty(cause, "code") && cause.code === "EADDRINUSE"
+    ? `127.0.0.1:${port} is in use. Choose another --port`
+    : `Cannot listen on 127.0.0.1:${port}: ${cause instanceof Error ? cause.message : String(cause)}`
+
+/** Serves the HTML that `read` returns on the loopback interface, until the scope closes. */
+export const listen = (port: number, read: () => string) =>
+  HttpRouter.serve(route(read), { disableLogger: true, disableListenLog: true }).pipe(
+    Layer.provide(NodeHttpServer.layer(createServer, { host: "127.0.0.1", port, gracefulShutdownTimeout: 0 })),
+    Layer.build,
+    Effect.mapError(({ cause }) => new Failure({ code: 2, sentence: describeListenError(port, cause) }))
+  )
