@@ -11,13 +11,11 @@ import * as Parameters from "../inspection/parameters.ts"
 import { escaped } from "../terminal/escape.ts"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
-import * as CronWork from "./cronWork.ts"
 import { messageOf, Skipped, type Source, targetOf } from "./source.ts"
-import * as SqlWork from "./sqlWork.ts"
-import * as StoresWork from "./storesWork.ts"
 import * as WorkReport from "./workReport.ts"
 
-const allSources = (options: StoresWork.Options = {}) => [StoresWork.make(options), SqlWork.source, CronWork.source]
+/** The sources define typed services, whose codecs would otherwise be built at the start of every command. */
+const loadSources = Effect.promise(() => import("./sources.ts"))
 
 const isRejection = (error: unknown): boolean => error instanceof Failure && error.code === 2
 
@@ -52,7 +50,8 @@ export const command = Command.make(
   { showsRedacted: Parameters.showsRedacted, json: Output.flag, ...Connect.flags },
   Connect.handler(Effect.fnUntraced(function*(cluster, { json, showsRedacted }) {
     const target = yield* targetOf(cluster)
-    const { failure, values, warnings } = yield* fromEach(allSources({ showsRedacted }), ({ list }) => list(target))
+    const sources = (yield* loadSources).all({ showsRedacted })
+    const { failure, values, warnings } = yield* fromEach(sources, ({ list }) => list(target))
     const listing = {
       work: values.flatMap(({ work }) => work).sort((one, other) => one.name < other.name ? -1 : 1),
       failures: values.flatMap(({ failures }) => failures).sort((one, other) => other.at - one.at)
@@ -91,7 +90,7 @@ export const retry = Command.make(
   },
   Connect.handler(Effect.fnUntraced(function*(cluster, { activities, id, json, name }) {
     const target = yield* targetOf(cluster)
-    const sources = activities.length === 0 ? allSources() : [StoresWork.make({ activities })]
+    const sources = (yield* loadSources).forRetry(activities)
     const { failure, values } = yield* fromEach(sources, (source) => source.retry(target, name, id))
     const retried = values.flat()
     if (retried.length === 0) {
