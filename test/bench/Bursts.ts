@@ -12,6 +12,7 @@ import type { Load } from "./nodes/Load.ts"
 import * as Program from "./Program.ts"
 import { spread } from "./Statistics.ts"
 import type { Measured, Options } from "./Table.ts"
+import * as WarmUp from "./WarmUp.ts"
 
 /** A workload and its number of concurrent callers. */
 export interface Stage {
@@ -19,12 +20,6 @@ export interface Stage {
   readonly callers: number
   /** Starts this many calls per second instead, however many are in flight. */
   readonly rate?: number
-}
-
-/** An unmeasured stage. It runs for at least `calls` calls and `seconds` seconds. */
-export interface WarmUp extends Stage {
-  readonly calls?: number
-  readonly seconds?: number
 }
 
 /** The aggregate of all bursts of a stage. */
@@ -38,8 +33,7 @@ export interface Total extends Stage {
 }
 
 export interface Plan {
-  /** Nodes run for weeks, and V8 needs thousands of calls to optimize. With fewer callers that takes longer. */
-  readonly warmUps: ReadonlyArray<WarmUp>
+  readonly warmUps: ReadonlyArray<Stage & WarmUp.Length>
   readonly stages: ReadonlyArray<Stage>
   /** The number of bursts per stage and round, and the length of each in milliseconds. */
   readonly bursts: number
@@ -57,6 +51,8 @@ export interface RunningSubject {
   readonly request: (line: string, work: string) => Promise<string>
   /** The processes whose CPU time is measured, including their children. */
   readonly processes: ReadonlyArray<number>
+  /** Observes the subject after the last burst. The subjects are observed concurrently, so they idle equally long. */
+  readonly whileIdle?: () => Promise<Measured>
   /** Takes further measurements, while the other subjects idle. */
   readonly afterBursts?: () => Promise<Measured>
 }
@@ -98,9 +94,11 @@ const burstUntilIdle: typeof burst = async (subject, stage, how) => {
   return { ...load, operations: load.all, seconds: (untilLastReply + deferred) / 1000, millis }
 }
 
-const warmUp = async (run: typeof burst, subject: RunningSubject, { calls = 0, seconds = 0, ...stage }: WarmUp) => {
-  const end = performance.now() + 1000 * seconds
-  for (let done = 0; done < calls || performance.now() < end;) done += (await run(subject, stage, "400")).all
+const warmUp = async (run: typeof burst, subjects: ReadonlyArray<RunningSubject>, stage: Stage & WarmUp.Length) => {
+  for (const [at, subject] of subjects.entries()) {
+    const isWarm = await WarmUp.run(stage, (milliseconds) => run(subject, stage, String(milliseconds)))
+    if (!isWarm) console.error(`The rate of subject ${at + 1} was not steady after the warm-up of ${nameOf(stage)}.`)
+  }
 }
 
 /** Throughput and CPU time come from the sums, so they include rare work such as snapshots. */
@@ -121,7 +119,7 @@ export const interleave = async (
   rounds: number
 ): Promise<ReadonlyArray<ReadonlyArray<Measured>>> => {
   const run = plan.isTimedUntilIdle ? burstUntilIdle : burst
-  for (const stage of plan.warmUps) for (const subject of subjects) await warmUp(run, subject, stage)
+  for (const stage of plan.warmUps) await warmUp(run, subjects, stage)
   const all = subjects.map((subject) => ({
     subject,
     byRound: Array.from({ length: rounds }, (): Array<Total> => []),
@@ -140,8 +138,9 @@ export const interleave = async (
     }
   }
   const figures: Array<ReadonlyArray<Measured>> = []
-  for (const { byRound, subject } of all) {
-    const further = await subject.afterBursts?.() ?? []
+  const observed = await Promise.all(subjects.map(async ({ whileIdle }) => await whileIdle?.() ?? []))
+  for (const [at, { byRound, subject }] of all.entries()) {
+    const further = [...observed[at] ?? [], ...await subject.afterBursts?.() ?? []]
     figures.push(byRound.map((totals) => [...plan.figures(totals), ...further]))
   }
   return figures
@@ -156,13 +155,11 @@ export const profile = async ({ stages }: Plan, subject: RunningSubject): Promis
   }
 }
 
+const nameOf = ({ callers, work }: Stage): string => `\`${work}\` by ${counted(callers, "caller")}`
+
 /** Describes a plan's methodology. */
 export const describe = ({ bursts, isTimedUntilIdle, length, warmUps }: Plan): string => {
-  const warmUpStages = warmUps.map(({ callers, calls, seconds, work }) =>
-    `\`${work}\` by ${counted(callers, "caller")} for ${
-      calls === undefined ? `${seconds} s` : `${calls.toLocaleString("en-US")} calls`
-    }`
-  )
+  const warmUpStages = warmUps.map((stage) => `${nameOf(stage)} ${WarmUp.describe(stage)}`)
   const timing = isTimedUntilIdle
     ? `${length + length / 4} ms. The clock runs on while the subject's processes finish their work, until together `
       + "they use less than a third of a core"

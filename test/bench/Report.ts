@@ -1,7 +1,7 @@
 /** Generates `docs/performance.md` from the results in `docs/performance`. */
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { figures, meaningOf, type Results, roundsOf } from "./Results.ts"
+import { figures, formatValue, meaningOf, type Results, roundsOf } from "./Results.ts"
 import { ours } from "./Statistics.ts"
 
 const markdown = (cells: ReadonlyArray<ReadonlyArray<string>>): string => {
@@ -11,12 +11,17 @@ const markdown = (cells: ReadonlyArray<ReadonlyArray<string>>): string => {
 
 const isRate = ({ unit }: { readonly unit: string }): boolean => /\/s$|per second$/.test(unit)
 
+const floorsOf = ({ contestants }: Results): ReadonlyArray<string> =>
+  contestants.filter(({ isFloor }) => isFloor).map(({ name }) => name)
+
 /**
- * Lists the rates in which another subject is more than a tenth ahead, unless it is a variant of effect-raft. In a
- * table without rates, it lists the median latencies.
+ * Lists the rates in which another subject is more than a tenth ahead, unless it is a floor or a variant of
+ * effect-raft. In a table without rates, it lists the median latencies.
  */
-const lossesOf = ({ ratios }: Results): ReadonlyArray<string> => {
-  const peers = ratios.filter(({ against }) => !against.startsWith(ours))
+const lossesOf = (results: Results): ReadonlyArray<string> => {
+  const peers = results.ratios.filter(({ against }) =>
+    !against.startsWith(ours) && !floorsOf(results).includes(against)
+  )
   const [losses, suffix] = peers.some(isRate)
     ? [peers.filter((ratio) => isRate(ratio) && ratio.median < 0.9), ""]
     : [peers.filter(({ median, unit }) => unit.startsWith("p50") && median > 1.1), " the latency"]
@@ -26,6 +31,15 @@ const lossesOf = ({ ratios }: Results): ReadonlyArray<string> => {
   })
 }
 
+/** Lists effect-raft's rates and CPU times as multiples of those of each floor. */
+const distancesOf = (results: Results): ReadonlyArray<string> =>
+  floorsOf(results).map((floor) => {
+    const list = results.ratios
+      .filter((ratio) => ratio.against === floor && (isRate(ratio) || ratio.unit.startsWith("CPU")))
+      .map(({ median, unit, what }) => `${what}, ${unit} (${formatValue(Number(median.toPrecision(2)))} ×)`)
+    return `**Ratio to the floor, ${floor}:** ${list.join("; ")}.`
+  })
+
 const section = (results: Results): string =>
   [
     `## ${results.title}`,
@@ -33,6 +47,7 @@ const section = (results: Results): string =>
     results.contestants.map(({ name, settings }) => `- ${name}: ${settings}`).join("\n"),
     markdown(figures(results)),
     ...lossesOf(results),
+    ...distancesOf(results),
     ...results.absent.map(({ name, why }) => `Skipped: ${name}. ${why}`),
     `${roundsOf(results)} of \`${results.command}\`, at commit ${results.commit}, `
     + `on ${results.machine}. ${meaningOf(results)}`

@@ -13,7 +13,7 @@ export interface Results {
   readonly machine: string
   readonly conditions: string
   readonly rounds: number
-  readonly contestants: ReadonlyArray<{ readonly name: string; readonly settings: string }>
+  readonly contestants: ReadonlyArray<{ readonly name: string; readonly settings: string; readonly isFloor?: true }>
   /** The skipped subjects, with the reasons. */
   readonly absent: ReadonlyArray<{ readonly name: string; readonly why: string }>
   readonly rows: ReadonlyArray<Row>

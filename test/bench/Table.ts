@@ -9,6 +9,8 @@ interface Named {
   readonly name: string
   /** Every setting that affects its results. */
   readonly settings: string
+  /** Whether it does only the unavoidable work. A floor shows what is reachable, and is no competitor. */
+  readonly isFloor?: true
   /** Runs once before the first round. Returns the reason if the subject must be skipped. */
   readonly prepare?: () => Promise<string | undefined>
 }

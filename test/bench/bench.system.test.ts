@@ -17,6 +17,7 @@ import * as Soak from "./Soak.ts"
 import * as SqlCheck from "./SqlCheck.ts"
 import { ours, ratios, type Sample } from "./Statistics.ts"
 import { published } from "./Tables.ts"
+import * as WarmUp from "./WarmUp.ts"
 
 const docs = join(import.meta.dirname, "../../docs")
 
@@ -34,6 +35,20 @@ describe("the performance page", () => {
   it("names the machine of each table", () => {
     const page = Report.print(all().map((results) => ({ ...results, machine: `the machine of ${results.table}` })))
     for (const { commit, table } of all()) assert.include(page, `at commit ${commit}, on the machine of ${table}. `)
+  })
+
+  it("shows the ratios to a floor, and does not list it as a competitor", () => {
+    const ratio = { what: "1 client", unit: "writes/s", against: "bare", median: 0.454, low: 0.4, high: 0.5 }
+    const page = Report.print([{
+      ...Report.read(join(docs, "performance"), "durable"),
+      contestants: [{ name: "peer", settings: "" }, { name: "bare", settings: "", isFloor: true }],
+      ratios: [{ ...ratio, against: "peer" }, ratio, { ...ratio, unit: "CPU µs", median: 3.31 }]
+    }])
+
+    assert.deepStrictEqual(page.split("\n").filter((line) => line.startsWith("**")), [
+      "**Slower than peer:** 1 client (0.45 ×).",
+      "**Ratio to the floor, bare:** 1 client, writes/s (0.45 ×); 1 client, CPU µs (3.3 ×)."
+    ])
   })
 
   it("records a measured table with its commit, and keeps the other tables", async ({ onTestFinished }) => {
@@ -87,6 +102,55 @@ it("rounds that share their subjects alternate between them, and finish a stage 
 
   const turns = results.map((rounds) => rounds.map((figures) => figures.map(({ value }) => value)))
   assert.deepStrictEqual(turns, [[[1, 5], [4, 8]], [[2, 6], [3, 7]]])
+})
+
+it("idle subjects are observed concurrently, before any of them is measured alone", async () => {
+  const events: Array<string> = []
+  const step = (what: string) => async () => {
+    await Promise.resolve(events.push(`start ${what}`))
+    events.push(`end ${what}`)
+    return [{ what, unit: "", value: 0 }]
+  }
+  const request = () => Promise.reject(new Error("the plan has no bursts"))
+  const subjects = ["a", "b"].map((name) => ({
+    request,
+    processes: [],
+    whileIdle: step(`idle ${name}`),
+    afterBursts: step(name)
+  }))
+
+  const results = await Bursts.interleave(
+    { warmUps: [], stages: [], bursts: 0, length: 0, figures: () => [] },
+    subjects,
+    1
+  )
+
+  assert.deepStrictEqual(events.slice(0, 4), ["start idle a", "start idle b", "end idle a", "end idle b"])
+  assert.deepStrictEqual(results.flat(2).map(({ what }) => what), ["idle a", "a", "idle b", "b"])
+})
+
+describe("a warm-up", () => {
+  /** A window has three bursts, and the limit twenty. */
+  const warmUp = async (calls: number, rateOf: (burst: number) => number) => {
+    let bursts = 0
+    const burst = () => Promise.resolve({ all: 1, operations: rateOf(++bursts), seconds: 1 })
+    const isSteady = await WarmUp.run({ calls, steady: { window: 1.5, limit: 10 } }, burst)
+    return { isSteady, bursts }
+  }
+
+  it("with a constant rate ends after its calls and two windows", async () => {
+    assert.deepStrictEqual(await warmUp(1, () => 100), { isSteady: true, bursts: 6 })
+    assert.deepStrictEqual(await warmUp(30, () => 100), { isSteady: true, bursts: 30 })
+  })
+
+  it("continues while the rate rises, despite one slow burst", async () => {
+    const rateOf = (burst: number) => burst === 7 ? 1 : 100 * Math.min(burst, 10)
+    assert.deepStrictEqual(await warmUp(1, rateOf), { isSteady: true, bursts: 14 })
+  })
+
+  it("ends at its limit if the rate keeps rising", async () => {
+    assert.deepStrictEqual(await warmUp(5, (burst) => 2 ** burst), { isSteady: false, bursts: 25 })
+  })
 })
 
 describe("the work after a burst", () => {

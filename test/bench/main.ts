@@ -171,7 +171,7 @@ const results: Results.Results = {
   machine: Results.machine(),
   conditions: `${table.conditions(options)}${table.isBundled ? " The programs load the bundled packages." : ""}`,
   rounds,
-  contestants: present.map(({ name, settings }) => ({ name, settings })),
+  contestants: present.map(({ isFloor, name, settings }) => ({ name, settings, ...isFloor && { isFloor } })),
   absent,
   rows: rows(samples),
   ratios: ratios(samples)

@@ -49,6 +49,7 @@ const program = Effect.gen(function*() {
     insert: Effect.suspend(() => insert(1)),
     update,
     page,
+    json: Effect.map(page, (entries) => Buffer.from(JSON.stringify(entries))),
     mix: Effect.suspend((): Effect.Effect<unknown, unknown> => ++mixed % mixPeriod === 0 ? update : page)
   }, (what) => what === "heap" ? liveHeap : orders.Size())
 })

@@ -8,19 +8,25 @@ import * as Program from "../Program.ts"
 import { untilListening } from "../Readiness.ts"
 import { ours } from "../Statistics.ts"
 import type { Options, Table } from "../Table.ts"
+import * as WarmUp from "../WarmUp.ts"
 
 const etcd = "etcd"
 
 const plan = ({ flags, isQuick }: Options): Bursts.Plan => {
-  const stages = ["write", "read"].map((work) => ({ work, callers: Number(flags["clients"]) }))
+  const clients = Number(flags["clients"])
+  const stages = ["write", "read"].map((work) => ({ work, callers: clients }))
+  const loneRead = { work: "read", callers: 1 }
   return {
-    warmUps: stages.toReversed().map((stage) => ({ ...stage, seconds: isQuick ? 3 : 10 })),
-    stages,
+    warmUps: [
+      ...stages.toReversed().map((stage) => ({ ...stage, seconds: isQuick ? 3 : 10 })),
+      { ...loneRead, ...WarmUp.ofOneCaller(isQuick) }
+    ],
+    stages: clients === 1 ? stages : [...stages, loneRead],
     bursts: isQuick ? 3 : 10,
     length: 500,
     figures: (totals) =>
-      totals.flatMap(({ p50, perSecond, cpuTime, work }) => {
-        const what = work === "write" ? "writes" : "linearizable reads"
+      totals.flatMap(({ callers, p50, perSecond, cpuTime, work }) => {
+        const what = `${work === "write" ? "writes" : "linearizable reads"}, ${Bursts.counted(callers, "client")}`
         return [
           { what, unit: "/s", value: perSecond },
           { what, unit: "CPU µs", value: cpuTime },
@@ -74,8 +80,8 @@ export const clients: Table = {
   name: "clients",
   title: "Remote clients",
   conditions: (options) =>
-    `Three nodes on loopback, and ${options.flags["clients"]} clients in a fourth process, each with one request in `
-    + `flight. Writes are 16 B and fsynced by a quorum. ${Bursts.describe(plan(options))}`,
+    "Three nodes on loopback, and clients in a fourth process, each with one request in flight. Writes are 16 B and "
+    + `fsynced by a quorum. On both sides, the leader confirms a read with a quorum. ${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
   flags: { clients: "256" },
   plan,
@@ -83,7 +89,8 @@ export const clients: Table = {
     { name: ours, settings: "`Replicated.client` and `RaftNode`, all defaults", enter: enterOurs },
     {
       name: etcd,
-      settings: "Debian's server package, all defaults, with the Go client 3.5",
+      settings: "Debian's server package, all defaults, with the Go client 3.5. A single client calls the leader, and "
+        + "several call all members in turn",
       prepare: prepareEtcd,
       enter: enterEtcd
     }

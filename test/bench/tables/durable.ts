@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
+import * as Cluster from "../Cluster.ts"
 import * as LogCheck from "../LogCheck.ts"
 import type { Load } from "../nodes/Load.ts"
 import * as Peers from "../Peers.ts"
@@ -10,6 +11,7 @@ import { line, node } from "../Program.ts"
 import * as Relay from "../Relay.ts"
 import { ours } from "../Statistics.ts"
 import type { Measured, Options, Subject, Table } from "../Table.ts"
+import * as WarmUp from "../WarmUp.ts"
 
 const diskProgram = join(import.meta.dirname, "../nodes/disk.ts")
 
@@ -17,7 +19,7 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => ({
   warmUps: [
     { work: "write", callers: 256, seconds: isQuick ? 1 : 4 },
     { work: "write", callers: 16, seconds: isQuick ? 1 : 2 },
-    { work: "write", callers: 1, seconds: isQuick ? 3 : 20 }
+    { work: "write", callers: 1, ...WarmUp.ofOneCaller(isQuick) }
   ],
   stages: (flags["clients"] ?? "").split(",").map((callers) => ({ work: "write", callers: Number(callers) })),
   bursts: isQuick ? 2 : 8,
@@ -63,6 +65,15 @@ const enterOurs = (roundTrip: number): Bursts.Enter => ({ flags, nodes }, body) 
       return result
     }
   )
+
+const floor: Subject = {
+  name: "bare Node.js",
+  settings: "the floor: three processes that only send the commands, write them to a zero-filled file with `O_DSYNC` "
+    + "and acknowledge them; the same callers as effect-raft's",
+  isFloor: true,
+  enter: ({ flags, nodes }, body) =>
+    Cluster.enter((nodeArgs) => node(join(nodes, "durableFloor.ts"), [...nodeArgs, flags["bytes"] ?? ""]), body)
+}
 
 /** Measures raw fsync latency, the lower bound for every subject. */
 const measureDisk = async (): Promise<Measured> => {
@@ -116,6 +127,7 @@ export const durable: Table = {
   plan,
   contestants: [
     ...raftLibraries(0),
+    floor,
     { name: "raw disk", settings: "sequential 128 B appends, each fsynced", measure: measureDisk }
   ]
 }

@@ -17,6 +17,9 @@ const warmUpCalls = ({ isQuick }: Options): number => isQuick ? 100 : 4500
 
 const idleSeconds = ({ isQuick }: Options): number => isQuick ? 3 : 15
 
+/** V8 keeps the heap that a load has grown for up to two minutes. A quick run does not wait for its release. */
+const releaseSeconds = 130
+
 const plan = (options: Options): Bursts.Plan => ({
   warmUps: workloads.map((work) => ({ work, callers: 1, calls: warmUpCalls(options) })),
   stages: workloads.flatMap((work) => [20, 100].map((rate) => ({ work, callers: 1, rate }))),
@@ -43,16 +46,25 @@ const requestAll = async (cluster: Cluster.Cluster, line: string): Promise<strin
   return JSON.stringify({ ...loads[0], all: sum("all"), operations: sum("operations"), p50 })
 }
 
-const measureIdle = async ({ processes }: Cluster.Cluster, seconds: number): Promise<Measured> => {
-  await sleep(1000 * seconds / 3)
+const measureIdle = async ({ processes }: Cluster.Cluster, options: Options): Promise<Measured> => {
+  const seconds = idleSeconds(options)
+  const [settling, what] = [seconds / 3, "idle cluster"]
+  const memoryAfter = async (idle: number) => ({
+    what,
+    unit: `MiB after ${idle} s`,
+    value: await ProcessTree.memory(processes) / 1024 ** 2
+  })
+  await sleep(1000 * settling)
   const [millis, wakeUps] = [CpuTime.millis(processes), await ProcessTree.wakeUps(processes)]
   await sleep(1000 * seconds)
-  const what = "idle cluster"
-  return [
+  const early = [
     { what, unit: "% of a core", value: (CpuTime.millis(processes) - millis) / seconds / 10 },
     { what, unit: "wake-ups a second", value: (await ProcessTree.wakeUps(processes) - wakeUps) / seconds },
-    { what, unit: "MiB", value: await ProcessTree.memory(processes) / 1024 ** 2 }
+    await memoryAfter(settling + seconds)
   ]
+  if (options.isQuick) return early
+  await sleep(1000 * (releaseSeconds - settling - seconds))
+  return [...early, await memoryAfter(releaseSeconds)]
 }
 
 const measureRestart = async (cluster: Cluster.Cluster): Promise<Measured> => {
@@ -73,7 +85,8 @@ const enter: Bursts.Enter = (options, body) =>
     const subject: Bursts.RunningSubject = {
       request: (line) => requestAll(cluster, line),
       processes: cluster.processes,
-      afterBursts: async () => [...await measureIdle(cluster, idleSeconds(options)), ...await measureRestart(cluster)]
+      whileIdle: () => measureIdle(cluster, options),
+      afterBursts: () => measureRestart(cluster)
     }
     return SqlCheck.after(body, subject, Cluster.ids.map((id) => (line) => cluster.request(id, line)))
   })
@@ -89,6 +102,7 @@ export const everyday: Table = {
     + "workload. CPU time is per request, summed over all members and their workers, and includes their periodic work. "
     + `The cluster is then observed idle for ${idleSeconds(options)} s. `
     + "Its memory is the proportional set size (PSS) of all members and their workers, including mapped files. "
+    + "A full run samples it again once V8 has released the heap that the load has grown. "
     + "Each member is checked to have every order.",
   isBundled: true,
   rounds: { full: 3, quick: 1 },

@@ -55,15 +55,16 @@ const checkRows = (response: string, expected: number): void => {
 const works = {
   update: "updates of two rows",
   page: "pages of 50 rows",
+  json: "pages encoded as JSON",
   mix: "pages during writes",
   insert: "inserts"
 }
 
 const plan = ({ dataSet, isQuick }: Options): Bursts.Plan => ({
-  warmUps: Object.entries({ update: 3, page: 1, insert: 1 })
+  warmUps: Object.entries({ update: 3, page: 1, json: 1, insert: 1 })
     .map(([work, seconds]) => ({ work, callers: 16, seconds: isQuick ? seconds / 10 : seconds })),
   stages: Object.keys(works).flatMap((work) =>
-    (work === "mix" ? [16] : [16, 256]).map((callers) => ({ work, callers }))
+    (work === "json" || work === "mix" ? [16] : [16, 256]).map((callers) => ({ work, callers }))
   ),
   bursts: 1,
   length: isQuick ? 200 : 1000,
@@ -97,8 +98,10 @@ export const table: Table = {
     `Three processes start with ${describeRows(options)}. Structs have two indexed times as integers. Classes are `
     + "`Schema.Class` rows that have them as `DateTime.Utc`, for which Go uses `time.Time`. Each kind of row has its "
     + "own cluster, which serves all rounds. The callers run in the leader's process. An update moves both rows in "
-    + "one index. A page is a linearizable read of a random range of an index. In pages during writes, every tenth "
-    + "call is an update. Snapshots are too rare on either side to affect a "
+    + "one index. A page is a linearizable read of a random range of an index. Its caller ignores it, or encodes it "
+    + "to bytes with `JSON.stringify` or `json.Marshal`. Go's callers use every core and effect-raft's use one, so "
+    + "compare the CPU time of pages too. In pages during writes, every tenth call is an update. Snapshots are too "
+    + "rare on either side to affect a "
     + `median. ${Bursts.describe(plan(options))}`,
   dataSets: ["structs", "classes"],
   rounds: { full: 3, quick: 1 },

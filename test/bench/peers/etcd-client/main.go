@@ -2,7 +2,8 @@
 //
 //	etcd-client <host:port,...>
 //
-// They run bursts of 16-byte writes or linearizable reads: see Bursts.ts.
+// They run bursts of 16-byte writes or linearizable reads: see Bursts.ts. Several clients call all members
+// in turn. A single client calls the leader, because a follower would add a hop to its latency.
 package main
 
 import (
@@ -59,25 +60,54 @@ func run(clients int, length time.Duration, call func() error) load {
 	return load{calls.Load(), len(latencies), length.Seconds(), middle}
 }
 
-func main() {
-	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(os.Args[1], ","), DialTimeout: 5 * time.Second})
+func connect(endpoints ...string) *clientv3.Client {
+	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second})
 	if err != nil {
 		panic(err)
 	}
-	defer client.Close()
-	works := map[string]func() error{
+	return client
+}
+
+func leaderOf(client *clientv3.Client) string {
+	for _, endpoint := range client.Endpoints() {
+		status, err := client.Status(context.Background(), endpoint)
+		if err != nil {
+			panic(err)
+		}
+		if status.Leader == status.Header.MemberId {
+			return endpoint
+		}
+	}
+	panic("the cluster has no leader")
+}
+
+func worksOf(client *clientv3.Client) map[string]func() error {
+	return map[string]func() error{
 		"write": func() error { _, err := client.Put(context.Background(), "key", "0123456789abcdef"); return err },
 		"read":  func() error { _, err := client.Get(context.Background(), "key"); return err },
 	}
-	if err := works["write"](); err != nil {
+}
+
+func main() {
+	client := connect(strings.Split(os.Args[1], ",")...)
+	defer client.Close()
+	onAll := worksOf(client)
+	if err := onAll["write"](); err != nil {
 		panic(err)
 	}
+	leader := connect(leaderOf(client))
+	defer leader.Close()
+	onLeader := worksOf(leader)
 	fmt.Println(`{"isReady":true}`)
 	var work string
 	var clients, milliseconds int
 	for {
 		if _, err := fmt.Scanln(&work, &clients, &milliseconds); err != nil {
 			return
+		}
+		works := onAll
+		if clients == 1 {
+			works = onLeader
 		}
 		_ = json.NewEncoder(os.Stdout).Encode(run(clients, time.Duration(milliseconds)*time.Millisecond, works[work]))
 	}

@@ -161,17 +161,20 @@ func serveTable[T any](rows int, kind timeType[T]) {
 	update := func() {
 		apply(command[T]{From: keyOf(rand.N(rows)), To: keyOf(rand.N(rows)), Until: m.timeOf(rand.N(times))})
 	}
-	page := func() {
+	page := func() []order[T] {
 		check(node.VerifyLeader().Error())
-		if len(m.page("tenant-"+strconv.Itoa(rand.N(tenants)), m.timeOf(rand.N(rows-tenants*pageSize)))) != pageSize {
+		found := m.page("tenant-"+strconv.Itoa(rand.N(tenants)), m.timeOf(rand.N(rows-tenants*pageSize)))
+		if len(found) != pageSize {
 			check(errors.New("a page is short"))
 		}
+		return found
 	}
 	var mixed atomic.Int64
 	serve(map[string]func(){
 		"insert": func() { insert(1) },
 		"update": update,
-		"page":   page,
+		"page":   func() { page() },
+		"json":   func() { must(json.Marshal(page())) },
 		"mix": func() {
 			if mixed.Add(1)%mixPeriod == 0 {
 				update()
