@@ -7,6 +7,8 @@
  *
  * No result is kept: a dial that starts after a lookup has ended starts another.
  */
+import * as Monotonic from "effect-raft/shared/Monotonic"
+import * as Clock from "effect/Clock"
 import dns from "node:dns"
 import type { LookupFunction } from "node:net"
 
@@ -14,12 +16,15 @@ type Callback = Parameters<LookupFunction>[2]
 
 /** A lookup that fails after this many milliseconds marks its name as slow. */
 const slowAfter = 1000
-/** The milliseconds after which a lookup is abandoned, so that one that never ends does not block its name. */
+/** The milliseconds after which the next dial abandons a lookup, so that one that never ends blocks no name. */
 const abandonAfter = 60_000
 const maxSlowNames = 1024
 
-export const make = (resolve: LookupFunction): LookupFunction => {
+/** `now` returns milliseconds. */
+export const make = (resolve: LookupFunction, now: () => number): LookupFunction => {
   const pending = new Map<string, Array<Callback>>()
+  /** For each running lookup, the function that abandons it, and when it started. */
+  const running = new Map<() => void, number>()
   const slowNames = new Set<string>()
   /** The lookups of slow names. Only the first one runs. */
   const turns: Array<() => void> = []
@@ -34,17 +39,14 @@ export const make = (resolve: LookupFunction): LookupFunction => {
 
   /** Calls `done` exactly once. */
   const run: LookupFunction = (name, options, done) => {
-    const startedAt = performance.now()
-    let hasEnded = false
+    const startedAt = now()
     const end: Callback = (error, address, family) => {
-      if (hasEnded) return
-      hasEnded = true
-      clearTimeout(timer)
-      record(name, error !== null && performance.now() - startedAt >= slowAfter)
+      if (!running.delete(abandon)) return
+      record(name, error !== null && now() - startedAt >= slowAfter)
       done(error, address, family)
     }
     const abandon = () => end(Object.assign(new Error(`the lookup of ${name} timed out`), { code: "ETIMEDOUT" }), [])
-    const timer = setTimeout(abandon, abandonAfter).unref()
+    running.set(abandon, startedAt)
     resolve(name, options, end)
   }
 
@@ -59,6 +61,7 @@ export const make = (resolve: LookupFunction): LookupFunction => {
   }
 
   return (name, options, done) => {
+    for (const [abandon, startedAt] of running) if (now() - startedAt >= abandonAfter) abandon()
     const key = JSON.stringify([name, options])
     const shared = pending.get(key)
     if (shared !== undefined) return void shared.push(done)
@@ -73,4 +76,7 @@ export const make = (resolve: LookupFunction): LookupFunction => {
 }
 
 /** All nodes and clients of a process share this function, because they share its threads. */
-export const lookup: LookupFunction = make((name, options, done) => dns.lookup(name, options, done))
+export const lookup: LookupFunction = make(
+  (name, options, done) => dns.lookup(name, options, done),
+  () => Monotonic.nowOf(Clock.Clock.defaultValue())
+)

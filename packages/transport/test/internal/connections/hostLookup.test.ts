@@ -1,25 +1,33 @@
 /** Lookups with a simulated resolver that, like libuv, runs two at a time. */
-import { afterEach, assert, beforeEach, it, vi } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import * as HostLookup from "../../../src/internal/connections/hostLookup.ts"
-
-beforeEach(() => void vi.useFakeTimers())
-afterEach(() => void vi.useRealTimers())
 
 /** A name without an address fails after 10 seconds. */
 const withResolver = (addresses: ReadonlyMap<string, string>) => {
   const threads = [0, 0]
+  const replies: Array<{ readonly at: number; readonly send: () => void }> = []
+  let now = 0
   const lookup = HostLookup.make((name, _options, done) => {
-    const [address, now] = [addresses.get(name), performance.now()]
+    const address = addresses.get(name)
     const thread = threads.indexOf(Math.min(...threads))
     const end = Math.max(now, ...threads.slice(thread, thread + 1)) + (address === undefined ? 10_000 : 1)
     threads[thread] = end
-    setTimeout(() => done(address === undefined ? new Error("no reply") : null, address ?? []), end - now)
-  })
+    replies.push({ at: end, send: () => done(address === undefined ? new Error("no reply") : null, address ?? []) })
+    replies.sort((one, other) => one.at - other.at)
+  }, () => now)
+  const advanceTo = (end: number) => {
+    while (replies.length > 0 && replies[0]!.at <= end) {
+      const { at, send } = replies.shift()!
+      now = at
+      send()
+    }
+    now = end
+  }
   /** Returns the result that arrives within `wait` milliseconds. */
   return (name: string, wait = 1) => {
     let result: unknown
     lookup(name, {}, (error, address) => result = error ?? address)
-    vi.advanceTimersByTime(wait)
+    advanceTo(now + wait)
     return result
   }
 }
@@ -51,10 +59,11 @@ it("several slow names delay no other once each has failed, and one that recover
 it("abandons a lookup that never ends, and ignores its late result", () => {
   const started: Array<(error: null, address: string) => void> = []
   const results: Array<unknown> = []
-  const lookup = HostLookup.make((_name, _options, done) => void started.push(done))
+  let now = 0
+  const lookup = HostLookup.make((_name, _options, done) => void started.push(done), () => now)
   const dial = () => lookup("a", {}, (error, address) => results.push(error?.code ?? address))
   dial()
-  vi.advanceTimersByTime(60_000)
+  now = 60_000
   dial()
   started.forEach((done, at) => done(null, `127.0.0.${at}`))
   assert.deepStrictEqual(results, ["ETIMEDOUT", "127.0.0.1"])

@@ -27,7 +27,7 @@ export const copierOf: (ast: AST) => Copy = memoize((ast: AST) => {
   return (result: unknown) => {
     if (!isObject(result)) return result
     try {
-      // A value of an open type may refer back to the result. Only one pass over the whole result can copy that cycle.
+      // A value of an open type may refer back to the result. Only `copyOf` of the whole result keeps that cycle.
       copy ??= hasOpenType(ast) ? copyOf : make(SchemaAST.toType(ast))
       return copy(result)
     } catch {

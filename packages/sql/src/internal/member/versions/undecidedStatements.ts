@@ -32,11 +32,11 @@ export class UndecidedStatements {
     this.#statements = this.#statements.filter(({ index }) => index > decided)
   }
 
-  /** Lists the texts of the statements up to entry `last`, without any values. Empty if none is known. */
+  /** Lists the statements up to entry `last`, without any values. Empty if none is known. */
   describeUpTo(last: number): string {
     const kept = new Set(this.#statements.filter(({ index }) => index <= last).map(({ text }) => text))
-    const texts = [...new Set([...kept].map(describe))]
-    return [...texts.slice(0, maxNamed), ...texts.length > maxNamed ? [`${texts.length - maxNamed} more`] : []]
+    const named = [...new Set([...kept].map(describe))]
+    return [...named.slice(0, maxNamed), ...named.length > maxNamed ? [`${named.length - maxNamed} more`] : []]
       .join(" or ")
   }
 }
