@@ -3,6 +3,7 @@
  *
  * @since 0.1.0
  */
+import { builtinModule } from "../internal/primitives/builtinModule.ts"
 
 const table = Uint32Array.from({ length: 256 }, (_, byte) => {
   let value = byte
@@ -14,10 +15,8 @@ interface Zlib {
   readonly crc32?: (bytes: Uint8Array, before: number) => number
 }
 
-declare const process: { readonly getBuiltinModule?: (name: "node:zlib") => Zlib | undefined } | undefined
-
 /** The platform's function, which is about five times as fast. A browser has none. */
-const native = typeof process === "undefined" ? undefined : process.getBuiltinModule?.("node:zlib")?.crc32
+const native = builtinModule<Zlib>("node:zlib")?.crc32
 
 /**
  * Up to this many bytes, the loop is faster than a call to the platform. It also covers empty input, for which Node can

@@ -1,10 +1,22 @@
-import { assert, it } from "@effect/vitest"
+import { assert, it, vi } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import { crc32 } from "../../src/shared/Checksum.ts"
 
 it("the checksum is that of zlib, and empty input keeps the previous one", () => {
   assert.strictEqual(crc32(Buffer.from("123456789")), 0xcbf43926)
   assert.strictEqual(crc32(new Uint8Array(), 0xcbf43926), 0xcbf43926)
+})
+
+it("loads where the functions of `process` throw, as in an edge runtime", async () => {
+  const unsupported = vi.spyOn(process, "getBuiltinModule").mockImplementation(() => assert.fail("not supported"))
+  try {
+    vi.resetModules()
+    const [loaded, bytes] = [await import("../../src/shared/Checksum.ts"), new Uint8Array(1000).fill(7)]
+    assert.isNotEmpty(unsupported.mock.calls)
+    assert.strictEqual(loaded.crc32(bytes), crc32(bytes))
+  } finally {
+    unsupported.mockRestore()
+  }
 })
 
 it.effect("a range of any length has the same checksum at once as byte by byte", () =>

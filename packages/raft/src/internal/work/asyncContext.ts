@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { constVoid } from "effect/Function"
 import { type Assumption, insist } from "../../shared/Assumptions.ts"
+import { builtinModule } from "../primitives/builtinModule.ts"
 
 interface Resource {
   readonly runInAsyncScope: <A>(run: () => A) => A
@@ -25,10 +26,9 @@ interface Hooks {
   readonly AsyncLocalStorage: new () => Storage
 }
 
-declare const process: { readonly getBuiltinModule?: (name: "node:async_hooks") => Hooks | undefined } | undefined
 declare const navigator: { readonly userAgent?: string } | undefined
 
-const hooks = typeof process === "object" ? process.getBuiltinModule?.("node:async_hooks") : undefined
+const hooks = builtinModule<Hooks>("node:async_hooks")
 
 const makeRunner = (): Resource["runInAsyncScope"] => {
   if (hooks === undefined) return (run) => run()

@@ -13,3 +13,9 @@ export const version = loadedVersion()
 const { bun, deno, node } = process.versions
 
 export const runtime: Runtime = { sqlite: version, name: bun ? `Bun ${bun}` : deno ? `Deno ${deno}` : `Node ${node}` }
+
+/** Why this runtime cannot run statements for a replica or an import. Undefined if it can. */
+export const whyUnsupported = (): string | undefined =>
+  "setAuthorizer" in DatabaseSync.prototype
+    ? undefined
+    : `@effect-raft/sql needs Node 24.10 or later: this one, ${process.version}, has no DatabaseSync.setAuthorizer`

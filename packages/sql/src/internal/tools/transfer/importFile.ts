@@ -1,12 +1,13 @@
 /** Converts an application's SQLite file to a backup, from which `Restoration` creates a cluster. */
 import * as Backup from "@effect-raft/storage/Backup"
 import { FeatureLevel, Membership } from "effect-raft/engine"
+import { crc32 } from "effect-raft/shared/Checksum"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { createReadStream } from "node:fs"
 import { resolve } from "node:path"
-import { crc32 } from "node:zlib"
 import { importedPosition as position } from "../../sqlite/transfer/remainingCheck.ts"
+import { whyUnsupported } from "../../sqlite/versions/runtime.ts"
 import { headOf } from "../../statements/protocol/snapshotHeader.ts"
 import { failed } from "./sqlFileError.ts"
 import { startTasks } from "./taskProcess.ts"
@@ -44,6 +45,8 @@ const writeBackup = Effect.fnUntraced(function*(database: string, file: string, 
 }, Effect.mapError(failed))
 
 export const importFile = Effect.fnUntraced(function*({ path, publish, step }: Workspace, source: string) {
+  const unsupported = whyUnsupported()
+  if (unsupported !== undefined) return yield* failed(unsupported)
   const [database, backup] = [path("database"), path("backup")]
   const run = yield* startTasks(database)
   const ofSource = yield* step("copying the database", run("copySource", resolve(source), database), database)
