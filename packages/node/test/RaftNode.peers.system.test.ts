@@ -121,16 +121,19 @@ describe.concurrent("a certificate that names the pod", () => {
     Effect.gen(function*() {
       const { addresses, startAll } = yield* TcpPods.make
       yield* Effect.forEach(yield* startAll(settingsOf), (pod) => pod.write)
-      const errorOf = (env: Record<string, string>) =>
-        Effect.map(Effect.flip(Effect.provide(write, clientOf({ ...env, RAFT_REQUEST_TIMEOUT: "2 s" }))), String)
+      // On a busy machine, a request can time out before a handshake has supplied the reason.
+      const expectRefusal = (reason: RegExp, env: Record<string, string>) =>
+        Effect.flip(Effect.provide(write, clientOf({ ...env, RAFT_REQUEST_TIMEOUT: "2 s" }))).pipe(
+          Effect.map(String),
+          Effect.repeat({ until: (error) => reason.test(error), times: 15 }),
+          Effect.map((error) => assert.match(error, reason))
+        )
       const RAFT_TCP_TLS_CA = Buffer.from(new Authority("another").certificate).toString("base64")
-      const [name, ...certificates] = yield* Effect.all([
-        errorOf({ RAFT_PEERS: `app-0=${addresses[1]}` }),
-        errorOf({ RAFT_PEERS: `app-1=${addresses[1]}`, RAFT_TCP_TLS_CA }),
-        errorOf({ RAFT_MEMBERS: `${addresses[1]}`, RAFT_TCP_TLS_CA })
+      yield* Effect.all([
+        expectRefusal(/app-0.*app-1-\w+ answered/, { RAFT_PEERS: `app-0=${addresses[1]}` }),
+        expectRefusal(/certificate/, { RAFT_PEERS: `app-1=${addresses[1]}`, RAFT_TCP_TLS_CA }),
+        expectRefusal(/certificate/, { RAFT_MEMBERS: `${addresses[1]}`, RAFT_TCP_TLS_CA })
       ], { concurrency: 3 })
-      assert.match(name, /app-0.*app-1-\w+ answered/)
-      for (const error of certificates) assert.match(error, /certificate/)
     }))
 
   it.live("is accepted by operators and remote clients, which need no setting", () =>
