@@ -19,7 +19,9 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => {
   return {
     warmUps: [
       ...stages.toReversed().map((stage) => ({ ...stage, seconds: isQuick ? 3 : 10 })),
-      { ...loneRead, ...WarmUp.ofOneCaller(isQuick) }
+      { ...loneRead, ...WarmUp.ofOneCaller(isQuick) },
+      // The first subject has been idle meanwhile, and V8 may have shrunk its heap.
+      { work: "write", callers: clients, seconds: isQuick ? 0 : 2 }
     ],
     stages: clients === 1 ? stages : [...stages, loneRead],
     bursts: isQuick ? 3 : 10,

@@ -19,7 +19,9 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => ({
   warmUps: [
     { work: "write", callers: 256, seconds: isQuick ? 1 : 4 },
     { work: "write", callers: 16, seconds: isQuick ? 1 : 2 },
-    { work: "write", callers: 1, ...WarmUp.ofOneCaller(isQuick) }
+    { work: "write", callers: 1, ...WarmUp.ofOneCaller(isQuick) },
+    // The first subjects have been idle meanwhile, and V8 may have shrunk their heaps.
+    { work: "write", callers: 256, seconds: isQuick ? 0 : 2 }
   ],
   stages: (flags["clients"] ?? "").split(",").map((callers) => ({ work: "write", callers: Number(callers) })),
   bursts: isQuick ? 2 : 8,

@@ -10,6 +10,7 @@ import { assignedTo, isMisread } from "../../client/requests/keyPragmas.ts"
 import { isAdded } from "../../client/requests/scriptTransactions.ts"
 import { ClientTransaction } from "../../client/transactions/clientTransaction.ts"
 import { valuesOf } from "../../sqlite/semantics/preparedStatement.ts"
+import { whyUnsupported } from "../../sqlite/versions/runtime.ts"
 import { type Backend, Transaction, type View } from "../../statements/backend.ts"
 import { noticeOf } from "../../statements/parsing/maintenance.ts"
 import { wellFormedPragmaOf } from "../../statements/parsing/pragma.ts"
@@ -254,6 +255,8 @@ export class Session {
     return Effect.gen({ self: this }, function*() {
       const [guard, open] = [this.#ignoresForeignKeys ? undefined : this.#guard, this.#open]
       if (guard === undefined || !steps.some((step) => guard.covers(step))) return { steps, checks: [] }
+      const unsupported = whyUnsupported()
+      if (unsupported !== undefined) return yield* Errors.invalid(unsupported)
       const definitions = open?.definitions ?? (yield* this.#texts(schemaQuery))
       if (open !== undefined) open.definitions = definitions
       return guard.protect(steps, definitions, open?.structural ?? [])
