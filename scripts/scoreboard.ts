@@ -23,6 +23,7 @@ import { fileURLToPath } from "node:url"
 import { add, type Counts } from "../test/fixtures/TestCounts.ts"
 import * as Findings from "./mutation/findings.ts"
 import * as MeasuredCommit from "./pages/measuredCommit.ts"
+import { testScope } from "./pages/testScope.ts"
 import type * as Torture from "./torture.ts"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
@@ -224,9 +225,13 @@ const aboutRoutine = (runs: Figures["routine"]): ReadonlyArray<string> =>
     "Three processes with default settings serve Kysely, a typed service, locks and jobs, with 2 ms round trips. A "
     + "balancer probes readiness with a 1 s timeout, drains a member before it stops, and retries nothing. At most 32 requests are in "
     + "flight. After each event, every member is checked for lost and doubled writes. Jobs are checked at the end, and their handlers are idempotent.",
-    "`before` and part of `upgrade` measure the last release before the named commit. `node` upgrades Node 24 to 26. "
-    + "`rebundle` deploys a build that changes only the source text of the handlers. `kill` drains the leader, and then "
-    + "kills it. A warning fails no run, because some are expected, such as that of a removed member. "
+    [
+      "- `before` and part of `upgrade` measure the last release before the named commit.",
+      "- `node` upgrades Node 24 to 26.",
+      "- `rebundle` deploys a build that changes only the source text of the handlers.",
+      "- `kill` drains the leader, and then kills it."
+    ].join("\n"),
+    "A warning fails no run, because some are expected, such as that of a removed member. "
     + "The duration is that of the operation, but a row also counts the requests until its background work has ended. "
     + "Memory is the highest anonymous PSS of one member's processes, which excludes mapped files. It is sampled twice per second, with "
     + "`--max-old-space-size=256 --max-semi-space-size=4` in place of a container's limit.",
@@ -324,7 +329,7 @@ const measure = (): void => {
 }
 
 export const path = join(root, "docs/evidence.md")
-export const current = (): string => page(figuresIn(figuresFolder))
+export const current = (): string => `${page(figuresIn(figuresFolder))}\n${testScope}`
 
 if (import.meta.main) {
   if (process.argv.includes("--measure")) measure()

@@ -1,0 +1,43 @@
+/** The sections of `docs/evidence.md` that say what the tests cover. They contain no recorded figures. */
+export const testScope = `## Earlier releases
+
+The tests run the current code against the archived packages and data of each release, to check the promises of
+[compatibility](./guide/compatibility.md).
+
+| test | for each change | before a release |
+| --- | --- | --- |
+| The release's examples compile, and its guide's programs run | all releases | the same |
+| Its data directories open, and its backups restore | all releases | the same |
+| Its exports exist with compatible types, apart from [listed differences](../test/compatible/exports.compat.test.ts) | the previous release | all releases |
+| Its members and remote clients run in a simulated mixed cluster with faults | the previous release | 0.2.0 and later |
+| Locks and stores work in a mixed cluster | the previous release | 0.3.0 and later |
+| SQL works through a rolling upgrade, and between clients and members of both versions | the previous release | 0.4.0 and later |
+| Watches continue through an upgrade | the previous release | 0.5.0 and later |
+| The release reopens \`RaftNode\` data that the current code has used | the previous release | 0.6.0 and later |
+| Real processes are upgraded and rolled back under load, and finalized if the release lacks a feature level | the previous release | also 0.1.0, 0.5.0, 0.8.0 and 0.9.0 |
+
+## Platforms
+
+The tests run on Linux. [Limits and platforms](./guide/limits.md#platforms) says what is supported.
+
+| feature | tested with |
+| --- | --- |
+| a node on another runtime, also with TLS | Bun 1.5 and Deno 2.9 |
+| SQL | Node.js 24.10, 24.21 and 26.15, Bun and Deno |
+| the stores | \`effect\` 4.2.0 and 4.2.1 |
+
+## The Kubernetes template
+
+\`pnpm torture --only kubernetes\` runs the [template](./guide/deploy.md#the-kubernetes-template) on the real API server,
+controller manager and scheduler of Kubernetes 1.34, with its own timings and four writes a second. It covers draining
+each machine in turn, switching off the leader's machine, a deploy during a drain, a lost claim, growing to five pods
+and back, a drain after \`kubectl scale\`, a backup from another namespace, the CronJob, a restore, and the rollout from
+the previous release's template.
+
+No acknowledged write may be lost, and no request may fail unless a machine is switched off. A restore is an outage, so
+the writes pause for it.
+
+**The kubelet, the container runtime, the image build, volumes, DNS and kube-proxy are stand-ins**, on one Linux
+machine. Resource limits, zones, the attachment of volumes, TLS and connections that clients keep alive are not tested
+there.
+`
