@@ -10,7 +10,7 @@ import { edits } from "./edits.ts"
 import { rollOut } from "./rollout.ts"
 
 it("the guide lists these edits, and says which roll back", () => {
-  const page = readFileSync(new URL("../../docs/guide/upgrade-details.md", import.meta.url), "utf8")
+  const page = readFileSync(new URL("../../docs/guide/edits.md", import.meta.url), "utf8")
   const [, table = ""] = /^\| edit .*\n\| --- .*\n((?:\| .*\n)+)/m.exec(page) ?? []
   assert.deepStrictEqual(
     [...table.matchAll(/^\| (.*?) \|.*\| (yes|no)\b.* \|$/gm)].map(([, name, rollsBack]) => [name, rollsBack]),

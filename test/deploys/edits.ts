@@ -1,4 +1,4 @@
-/** The rows of the table in `upgrade-details.md`, by their first cell. */
+/** The rows of the table in `edits.md`, by their first cell. */
 import type { Release } from "./Billing.ts"
 
 export interface Edit {

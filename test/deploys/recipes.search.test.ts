@@ -103,7 +103,7 @@ const root = join(import.meta.dirname, "../..")
 
 /** The programs of the upgrade pages by their headings, each without its tests. */
 const programs = new Map(
-  ["upgrade-details.md", "upgrade-recipes.md"]
+  ["edits.md", "upgrade-recipes.md"]
     .flatMap((page) => readFileSync(join(root, "docs/guide", page), "utf8").split(/^#+ /m))
     .flatMap((section) => {
       const [, heading, program] = /^(.*?)\n.*?^```ts\n(.*?)^ReleaseTest\.suite/ms.exec(section) ?? []
