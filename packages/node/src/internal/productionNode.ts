@@ -3,8 +3,6 @@
  * it.
  */
 import { RaftConfig } from "effect-raft/RaftConfig"
-import { NodeLocation } from "effect-raft/shared/NodeSettings"
-import { PeerList } from "effect-raft/shared/PeerList"
 import { Storage } from "effect-raft/Storage"
 import type { Transport } from "effect-raft/Transport"
 import type * as Context from "effect/Context"
@@ -30,7 +28,16 @@ export const layer = <A, E, R>(
     const identity = peers && (yield* withTransport(VolumeIdentity.of(log, node, peers)))
     return Startup.layer(host, {
       node: { ...node, ...identity },
-      database,
+      deployment: {
+        database,
+        peers: peers && {
+          addressesOf: VolumeIdentity.addressesIn(peers),
+          rediscover: identity?.rediscover,
+          acceptsHostCertificates: autoMembership
+        },
+        address: address ?? "its transport's address",
+        directory: log.isVolatile ? "memory" : log.directory
+      },
       join: peers && autoMembership
         ? withTransport(AutoMembership.start({ ...config, cluster: node.cluster, peers }))
         : undefined,
@@ -38,18 +45,6 @@ export const layer = <A, E, R>(
       layers: Layer.mergeAll(
         Layer.succeedContext(transport),
         Layer.succeed(Storage, storage),
-        Layer.succeed(
-          PeerList,
-          peers && {
-            addressesOf: VolumeIdentity.addressesIn(peers),
-            rediscover: identity?.rediscover,
-            acceptsHostCertificates: autoMembership
-          }
-        ),
-        Layer.succeed(NodeLocation, {
-          address: address ?? "its transport's address",
-          directory: log.isVolatile ? "memory" : log.directory
-        }),
         Layer.succeed(RaftConfig, config)
       )
     })

@@ -2,7 +2,6 @@
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
-import * as Attachment from "../primitives/attachment.ts"
 
 export const limits = {
   defaultRows: 20,
@@ -136,6 +135,3 @@ export interface Node {
   /** A linearizable read. */
   readonly read: (query: unknown) => Effect.Effect<unknown, { readonly _tag: string; readonly message: string }>
 }
-
-/** Attached to a `StateMachine` with typed services, so that other nodes do not load the inspector's code. */
-export const inspectable = Attachment.make<(node: Node) => Inspector>("Inspectable")

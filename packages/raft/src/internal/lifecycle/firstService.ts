@@ -6,17 +6,16 @@ import * as Effect from "effect/Effect"
 import type { Index } from "../../engine/data/LogPosition.ts"
 import { committedLevel } from "../../engine/rules/cluster/Finalization.ts"
 import type { Options as Config } from "../../RaftConfig.ts"
-import { StateMachine } from "../../StateMachine.ts"
 import type { OperatorStore } from "../alarms/operatorStore.ts"
 import { firstIn } from "../capabilities/serviceCapabilities.ts"
-import { Current as CurrentFeed } from "../commands/changes/changeNotifier.ts"
-import { hosted } from "../commands/services/serviceList.ts"
+import type { HostedMachine } from "../commands/services/hostedMachine.ts"
 import type { Current } from "../driver/engineState.ts"
 import type { PeerHandshake } from "../driver/peers/peerHandshake.ts"
 
 interface Context {
   readonly config: Pick<Config, "acceptReplay">
   readonly current: Current
+  readonly hosted: HostedMachine
   readonly record: Pick<OperatorStore, "read" | "write">
 }
 
@@ -25,8 +24,9 @@ const pollInterval = 1000
 
 /** Must run before the node applies an entry. */
 export const remember = Effect.fnUntraced(
-  function*({ config, current, record }: Context, handshake: Pick<PeerHandshake, "common">, applied: () => Index) {
-    const [order, feed] = [hosted.find(yield* StateMachine)?.order, yield* CurrentFeed]
+  function*(context: Context, handshake: Pick<PeerHandshake, "common">, applied: () => Index) {
+    const { config, current, hosted: { feed, services }, record } = context
+    const order = services?.order
     if (order === undefined || feed === undefined) return
     const [stored, { listed }, { last }] = [record.read("firstService"), order.options, current.state.log]
     if (typeof stored === "string" && (config.acceptReplay ?? 0) < last) order.previous = stored

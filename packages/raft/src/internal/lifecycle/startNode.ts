@@ -21,8 +21,9 @@ import * as MembershipCodec from "../../MembershipCodec.ts"
 import { defaults, type Options as Config, RaftConfig } from "../../RaftConfig.ts"
 import { type Fatal, MembershipError, Unreachable } from "../../RaftError.ts"
 import { crc32 } from "../../shared/Checksum.ts"
-import { MembershipManager } from "../../shared/MembershipManager.ts"
-import { hasSnapshots, StateMachine, type StuckEntries } from "../../StateMachine.ts"
+import type { MembershipManager } from "../../shared/MembershipManager.ts"
+import type { PeerList } from "../../shared/PeerList.ts"
+import { hasSnapshots } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import { type Connection, type Envelope, type Past, Transport } from "../../Transport.ts"
 import { Alarms } from "../alarms/alarms.ts"
@@ -31,22 +32,21 @@ import { OperatorStore } from "../alarms/operatorStore.ts"
 import * as StateFiles from "../alarms/stateFiles.ts"
 import { EngineClock } from "../clocks/engineClock.ts"
 import type { Proposals } from "../commands/proposals.ts"
+import type { HostedMachine } from "../commands/services/hostedMachine.ts"
 import * as Deduplicate from "../commands/sessions/deduplicate.ts"
 import { EngineState } from "../driver/engineState.ts"
 import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
 import * as LogReads from "../driver/logReads.ts"
 import * as Loop from "../driver/loop.ts"
+import { makeContacts } from "../driver/peers/contacts.ts"
 import { abandonedJoinWarning, ignoredBootstrapWarning, PeerHandshake, peersOf } from "../driver/peers/peerHandshake.ts"
-import { serviceKinds } from "../driver/peers/serviceKinds.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import { type ReadOptions } from "../driver/requests/reads.ts"
 import { isUntrustedFor } from "../driver/snapshots/withheldSnapshots.ts"
 import * as StuckEntry from "../driver/stuckEntry.ts"
 import * as Timer from "../driver/timer.ts"
-import { partSet } from "../machine/partSet.ts"
 import type { ChunkRequest, SnapshotExport } from "../machine/snapshotExport.ts"
-import { typedMachine } from "../machine/typedMachine.ts"
 import { Counters } from "../observability/metrics/counters.ts"
 import * as Diagnostics from "../observability/status/diagnostics.ts"
 import * as StartLog from "../observability/status/startLog.ts"
@@ -77,31 +77,33 @@ export interface Options {
   readonly forwards: boolean
 }
 
-/** Supplies the initial members instead of `bootstrap`. It runs only if the log has never had an entry. */
-type Rediscover = Effect.Effect<Membership | undefined, MembershipError>
+/** What a node gets from the code that hosts it. */
+export interface Host {
+  readonly hosted: HostedMachine
+  readonly peers: PeerList | undefined
+  readonly location: StartLog.Location | undefined
+  readonly manager: MembershipManager | undefined
+  /** Supplies the initial members instead of `bootstrap`. It runs only if the log has never had an entry. */
+  readonly rediscover: Effect.Effect<Membership | undefined, MembershipError> | undefined
+}
 
 /**
  * Puts the snapshot thresholds out of reach if the state machine takes no snapshots. A typed service's handlers may
  * have been edited since a snapshot, so no new member may replay the entries that the snapshot covers.
  */
-const configFor = (machine: StateMachine["Service"], config: Config): Config & Settings => {
+const configFor = ({ machine, typed }: HostedMachine, config: Config): Config & Settings => {
   if (!hasSnapshots(machine)) {
     return { ...config, snapshotEntries: Number.MAX_SAFE_INTEGER, snapshotBytes: Number.MAX_SAFE_INTEGER }
   }
-  return typedMachine.find(machine) === undefined ? config : { ...config, dropsFirstEntry: true }
+  return typed === undefined ? config : { ...config, dropsFirstEntry: true }
 }
 
 /** Opens the storage, and starts the engine from the recovered state. */
-const recover = Effect.fnUntraced(function*(
-  options: Options,
-  config: Config,
-  clock: EngineClock,
-  rediscover?: Rediscover
-) {
+const recover = Effect.fnUntraced(function*(options: Options, host: Host, config: Config, clock: EngineClock) {
+  const { hosted: { machine, parts }, rediscover } = host
   const { attributes: { version }, cluster, id } = options
   const storage = yield* Storage
   const disk = yield* UniqueIds.generateNumber(`the disk of ${id}`)
-  const machine = yield* StateMachine
   if (machine.files?.retention !== undefined) storage.archive?.enable(machine.files.retention)
   const recovered = yield* OpenStorage.open(storage, { cluster, node: id, incarnation: disk })
   // Use a new seed at each start. Request IDs derive from it, and must not match responses from before a restart.
@@ -112,7 +114,7 @@ const recover = Effect.fnUntraced(function*(
   const bootstrapOptions = bootstrap && { bootstrap, founders: crc32(MembershipCodec.encode(bootstrap)) || 1 }
   const origin = yield* UniqueIds.generateNumber(`a cluster that ${id} founds`, 2)
   const now = clock.now()
-  const stored = { incarnation, recovered, applied: partSet.find(machine)?.stored() }
+  const stored = { incarnation, recovered, applied: parts?.stored() }
   const settings = { ...config, countsReadRequests: true }
   const started = Engine.start({ id, settings, seed, now, ...stored, drawn: origin, ...bootstrapOptions })
   const warning = (rediscover ? abandonedJoinWarning : ignoredBootstrapWarning)(started[0], bootstrap)
@@ -135,13 +137,9 @@ const recover = Effect.fnUntraced(function*(
   return { started, bootstrap, alarms, record, watchDisk, snapshotAt, termAtStart: recovered.hardState.term, version }
 })
 
-const makeHandshake = (
-  { attributes }: Options,
-  { config, current, inbox }: NodeContext,
-  machine: StateMachine["Service"]
-) => {
+const makeHandshake = ({ attributes }: Options, { config, current, hosted: { kinds, machine }, inbox }: NodeContext) => {
   const format = config.maxLogFormat ?? defaults.maxLogFormat
-  return new PeerHandshake(current, inbox.wake, attributes, format, machine.abilities ?? [], serviceKinds.find(machine))
+  return new PeerHandshake(current, inbox.wake, attributes, format, machine.abilities ?? [], kinds)
 }
 
 /** Joins the network. Incoming messages are queued in the inbox, and dropped if it is full. */
@@ -230,13 +228,12 @@ const exportChunk = (
   })
 
 const watchStuck = (
-  { alarms, current, record, tail }: NodeContext,
+  { alarms, current, hosted, record, tail }: NodeContext,
   storage: Storage["Service"],
-  stuck: StuckEntries | undefined,
   parts: StuckEntry.Options["parts"]
 ) =>
   StuckEntry.run({
-    stuck,
+    stuck: hosted.machine.stuck,
     parts,
     alarms,
     record,
@@ -252,11 +249,10 @@ const monitorsOf = Effect.fnUntraced(
     context: NodeContext,
     { applier: { guard, parts }, deadlines }: Effect.Success<ReturnType<typeof assemble>>
   ) {
-    const { stuck } = yield* StateMachine
     return [
       yield* StateFiles.make(context),
       guard.replay?.run ?? Effect.never,
-      watchStuck(context, yield* Storage, stuck, parts),
+      watchStuck(context, yield* Storage, parts),
       deadlines.run
     ]
   }
@@ -269,10 +265,11 @@ const proposeKnown = (proposals: Proposals) =>
       proposals.submit(command, true, resume, applied)
   })
 
-export const make = Effect.fnUntraced(function*(options: Options, rediscover?: Rediscover) {
-  const config = configFor(yield* StateMachine, yield* RaftConfig)
+export const make = Effect.fnUntraced(function*(options: Options, host: Host) {
+  const { hosted, location, manager, peers } = host
+  const config = configFor(hosted, yield* RaftConfig)
   const clock = new EngineClock(yield* Clock.Clock)
-  const recovered = yield* recover(options, config, clock, rediscover)
+  const recovered = yield* recover(options, host, config, clock)
   const { bootstrap, snapshotAt, started: [state, first], watchDisk, ...kept } = recovered
   const inbox = new Inbox(config.maxInbox, config.maxTailBytes)
   const current = new EngineState(state, inbox.wake, yield* stepOf)
@@ -281,21 +278,22 @@ export const make = Effect.fnUntraced(function*(options: Options, rediscover?: R
   const activity = new Counters(snapshotAt)
   const spans = yield* NodeSpans.make(CallSpans.attributesOf(options))
   const { bootstrap: { members: fallbacks } = { members: [] }, cluster, forwards } = options
-  const context: NodeContext = { ...kept, spans, activity, config, clock, current, inbox, tail, forwards }
+  const context: NodeContext = { ...kept, hosted, spans, activity, config, clock, current, inbox, tail, forwards }
 
   // A fatal error leaves the outer scope open. The network has its own scope, so that the node can still disconnect.
   const networkScope = yield* Scope.fork(yield* Effect.scope)
   const { maxDiskStall, shutdownTimeout = defaults.shutdownTimeout } = config
-  const machine = yield* StateMachine
-  const handshake = makeHandshake(options, context, machine)
+  const handshake = makeHandshake(options, context)
   const connection = yield* Scope.provide(join(options, context, handshake), networkScope)
   yield* Scope.provide(pollPeers(connection, handshake), networkScope)
   const problem = validateInitialMembers(state, bootstrap, connection)
   if (problem !== undefined) return yield* Effect.fail(new MembershipError({ reason: "Invalid", detail: problem }))
-  yield* StartLog.write(state)
+  yield* StartLog.write(state, location)
   const parts = yield* Scope.provide(assemble(context, handshake, connection), networkScope)
   const { applier, commands, feed, operations, proposals, reads, writer } = parts
-  const publisher = yield* StatusPublisher.make({ ...context, ...parts, cluster, connection, handshake, fallbacks })
+  const contacts = makeContacts(connection, current, peers, fallbacks)
+  const publishing = { ...context, ...parts, cluster, connection, contacts, handshake, manager }
+  const publisher = yield* StatusPublisher.make(publishing)
   yield* FirstService.remember(context, handshake, parts.clients.applied)
   yield* Finalization.report(context, publisher.changes)
   const warnIfPaused = ProcessPauses.warnIfPaused({ current, hasBlockedLoopSince: applier.hasBlockedLoopSince })
@@ -323,11 +321,11 @@ export const make = Effect.fnUntraced(function*(options: Options, rediscover?: R
     propose: (command: Uint8Array | string) => proposals.propose(command),
     proposeKnown: proposeKnown(proposals),
     read: (query: unknown, options: ReadOptions) => reads.read(query, options),
-    ...AdminActions.make(context, { ...parts, connectTo: publisher.connectTo }, connection, machine.stuck),
+    ...AdminActions.make(context, { ...parts, connectTo: contacts.connectTo }, connection, hosted.machine.stuck),
     finalize: Finalization.make(context, parts.events, stopped),
     readSnapshot: (request: ChunkRequest) => exportChunk(options.id, parts, request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),
-    explain: explanationOf(context, parts, handshake, yield* MembershipManager),
+    explain: explanationOf(context, parts, handshake, manager),
     outcomeOf: (position: LogPosition) => Effect.sync(() => Engine.outcomeOf(current.state, position)),
     status: publisher.status,
     leaders: Effect.sync(() => parts.history.all),

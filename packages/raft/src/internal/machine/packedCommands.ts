@@ -6,11 +6,10 @@
  * per command would raise the cost of a command by a sixth.
  */
 import type * as Context from "effect/Context"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type { Index, Term } from "../../engine/data/LogPosition.ts"
 import * as Text from "../../shared/Text.ts"
-import type { Command } from "../../StateMachine.ts"
-import * as Attachment from "../primitives/attachment.ts"
+import type { Command, StateMachine } from "../../StateMachine.ts"
 
 /** The number of elements of `numbers` per command. */
 const width = 5
@@ -125,8 +124,7 @@ const decode = (bytes: Uint8Array): string => {
 /** An eager variant of `StateMachine.apply`: the call itself may apply the commands, before its effect runs. */
 export type ApplyPacked = (commands: PackedCommands) => Effect.Effect<ReadonlyArray<unknown>>
 
-/**
- * Creates an `ApplyPacked` from a node's context. This factory is attached to the state machine's `apply` function. If
- * an application wraps `apply`, the wrapper has no attachment, so the node calls the wrapper for every command.
- */
-export const applyPacked = Attachment.make<(context: Context.Context<never>) => ApplyPacked>("applyPacked")
+/** The plain `StateMachine.apply` that corresponds to `HostedMachine.applyPacked`. */
+export const unpacked =
+  (applyIn: (context: Context.Context<never>) => ApplyPacked): StateMachine["Service"]["apply"] => (commands) =>
+    Effect.contextWith((context: Context.Context<never>) => applyIn(context)(PackedCommands.of(commands)))

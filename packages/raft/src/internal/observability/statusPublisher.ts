@@ -2,14 +2,13 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import type { Member } from "../../engine/data/membership/Membership.ts"
 import type { State } from "../../engine/data/State.ts"
 import * as Describe from "../../engine/Describe.ts"
 import type { Fatal } from "../../RaftError.ts"
-import { MembershipManager } from "../../shared/MembershipManager.ts"
+import type { MembershipManager } from "../../shared/MembershipManager.ts"
 import { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
-import { type Contacts, makeContacts } from "../driver/peers/contacts.ts"
+import type { Contacts } from "../driver/peers/contacts.ts"
 import type { EventHistory } from "./history/eventHistory.ts"
 import type { LeaderHistory } from "./history/leaderHistory.ts"
 import * as Metrics from "./metrics/metrics.ts"
@@ -22,7 +21,6 @@ import { OwnRemoval } from "./warnings/ownRemoval.ts"
 import { UnreachableMembers } from "./warnings/unreachableMembers.ts"
 
 export interface StatusPublisher {
-  readonly connectTo: Contacts["connectTo"]
   readonly status: Effect.Effect<Status.Status>
   /** Emits the current status, and again after each change that `Status.differs` detects. */
   readonly changes: Stream.Stream<Status.Status>
@@ -36,8 +34,8 @@ export interface Options extends Omit<Metrics.Options, "status" | "watch"> {
   readonly events: EventHistory
   readonly history: LeaderHistory
   readonly queryTime: { readonly onIteration: (after: State) => void }
-  /** The members in this node's `bootstrap` option. Their addresses may be newer than those in the log. */
-  readonly fallbacks: ReadonlyArray<Member>
+  readonly contacts: Contacts
+  readonly manager: MembershipManager | undefined
 }
 
 const both = (first: Effect.Effect<void> | undefined, second: Effect.Effect<void> | undefined) =>
@@ -57,7 +55,7 @@ const storageReport = Effect.fnUntraced(function*({ clock, current }: Options) {
 })
 
 export const make = Effect.fnUntraced(function*(options: Options) {
-  const { activity, alarms, applier, connection, current, events, history, handshake, queryTime, spans } = options
+  const { activity, alarms, applier, current, events, history, handshake, queryTime, spans } = options
   const report = yield* storageReport(options)
   let stopped: Fatal | undefined
   const statusNow = (): Status.Status => ({
@@ -67,10 +65,9 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     ...report()
   })
   const published = yield* SubscriptionRef.make(statusNow())
-  const { connectTo, setMembers } = yield* makeContacts(connection, current, options.fallbacks)
+  const { contacts: { setMembers }, manager } = options
   yield* setMembers(current.state)
   const watch = new UnreachableMembers()
-  const manager = yield* MembershipManager
   const localHealth = new LocalHealth.LocalHealth(manager)
   const removal = new OwnRemoval(manager)
   const metrics = yield* Metrics.make({ ...options, status: statusNow, watch })
@@ -92,7 +89,6 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   })
 
   const publisher: StatusPublisher = {
-    connectTo,
     status: Effect.sync(statusNow),
     // A new subscriber first receives the current status, not the last published one.
     changes: Stream.map(SubscriptionRef.changes(published), (status, i) => i === 0 ? statusNow() : status),

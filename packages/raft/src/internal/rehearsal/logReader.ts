@@ -54,7 +54,6 @@ export const make = Effect.fnUntraced(
         setDue: constVoid,
         timeAdvanced: constVoid
       },
-      feed: undefined,
       queryTime: { advance: constVoid, setDue: constVoid, now: 0 },
       clock: new EngineClock(yield* Clock.Clock),
       context: Context.empty()

@@ -7,14 +7,12 @@ import { type DateSource, withoutNode } from "../clocks/calendar.ts"
 import { ServiceList } from "../commands/services/serviceList.ts"
 import type { SessionTable } from "../commands/sessions/sessionTable.ts"
 import * as SessionTableSnapshot from "../commands/sessions/sessionTableSnapshot.ts"
-import { nodeMachineOf } from "../hosting/serviceMachine.ts"
+import { machineOf } from "../hosting/serviceMachine.ts"
 import { servicesOf, withParts } from "../hosting/serviceNode.ts"
 import { PackedCommands } from "../machine/packedCommands.ts"
-import { typedMachine } from "../machine/typedMachine.ts"
 import { lineOf } from "../reporting/defects.ts"
 import { codecsOf, prefixOf } from "../service/definition/multiService.ts"
 import type { NodeLayer } from "../service/definition/serviceClass.ts"
-import { machineSlots } from "../service/machine/slot.ts"
 import { mayBeJson } from "../service/restore/restoreState.ts"
 import { RehearsalError } from "./rehearsalError.ts"
 import type { Typed } from "./values/values.ts"
@@ -43,10 +41,10 @@ export const make = Effect.fnUntraced(function*(layers: ReadonlyArray<NodeLayer<
     try: () => servicesOf(layers.filter((layer) => withParts.find(layer) === undefined)),
     catch: (cause) => new RehearsalError({ message: `a rehearsal needs typed services: ${lineOf(cause)}` })
   })
-  const machine = yield* nodeMachineOf(services)
-  const [slots, typed] = [machineSlots.find(machine) ?? [], typedMachine.find(machine)]
-  typed?.calendar?.connect(datesIn(table))
-  const list = new ServiceList(machine, mayBeOfPart)
+  const hosted = yield* machineOf(services, true)
+  const { machine, slots, typed } = hosted
+  typed.calendar?.connect(datesIn(table))
+  const list = new ServiceList(hosted, mayBeOfPart)
   const agree = Effect.suspend(() => {
     list.agree(table.agreed)
     return machine.agree?.(table.agreed) ?? Effect.void
@@ -68,7 +66,7 @@ export const make = Effect.fnUntraced(function*(layers: ReadonlyArray<NodeLayer<
     agree,
     due,
     retired: services.retired,
-    calendar: typed?.calendar,
+    calendar: typed.calendar,
     codecs: codecsOf(services),
     commands: new Map(commands.map((each) => [each.name, each])),
     hasParts: layers.some((layer) => withParts.find(layer) !== undefined),

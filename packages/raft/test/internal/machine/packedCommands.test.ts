@@ -5,6 +5,7 @@ import * as Entries from "effect-raft/Entries"
 import * as Replicated from "effect-raft/Replicated"
 import * as Text from "effect-raft/shared/Text"
 import type { StateMachine } from "effect-raft/StateMachine"
+import { fromStateMachine } from "../../../src/internal/hosting/publicBoundary.ts"
 import { EngineClock } from "../../../src/internal/clocks/engineClock.ts"
 import { SessionStateMachine } from "../../../src/internal/commands/apply/sessionStateMachine.ts"
 import { SessionTable } from "../../../src/internal/commands/sessions/sessionTable.ts"
@@ -53,7 +54,7 @@ const rare = ["[\"Add\",{\"by\":1,\"more\":2}]", "[\"Add\",{\"by\":1.5}]", "[\"R
 const run = Effect.fnUntraced(
   function*(machine: StateMachine["Service"], entries: Entries.Entries, random: SeededRandom) {
     const node = new SessionStateMachine({
-      machine,
+      ...fromStateMachine(machine),
       sessionTable: new SessionTable(),
       forwarding: noForwarding,
       feed: undefined,

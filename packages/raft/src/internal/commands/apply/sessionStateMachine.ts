@@ -10,14 +10,12 @@ import type { Entries } from "../../../Entries.ts"
 import { CommandUnsupported, type KeptState, type StateMachine } from "../../../StateMachine.ts"
 import type { EngineClock } from "../../clocks/engineClock.ts"
 import type { Applied, ApplyTarget, Taken } from "../../machine/applyTarget.ts"
-import { type ApplyPacked, applyPacked, PackedCommands } from "../../machine/packedCommands.ts"
-import { type PartSet, partSet, type Queues, snapshotRelease } from "../../machine/partSet.ts"
-import { type TypedMachine, typedMachine } from "../../machine/typedMachine.ts"
-import * as Eager from "../../primitives/eager.ts"
+import { type ApplyPacked, PackedCommands } from "../../machine/packedCommands.ts"
+import { type PartSet, type Queues, snapshotRelease } from "../../machine/partSet.ts"
 import { type AppliedEntries, termIn } from "../changes/changeBuffer.ts"
-import type { ChangeNotifier } from "../changes/changeNotifier.ts"
 import * as TypedCommands from "../changes/typedCommands.ts"
 import type { CommandRouter } from "../commandRouter.ts"
+import type { HostedMachine } from "../services/hostedMachine.ts"
 import { ServiceList } from "../services/serviceList.ts"
 import * as Deduplicate from "../sessions/deduplicate.ts"
 import type { Saved, SessionTable } from "../sessions/sessionTable.ts"
@@ -27,12 +25,9 @@ import { NextDue, type Wake } from "./nextDue.ts"
 import type { QueryTime } from "./queryTime.ts"
 import { TypedGap } from "./typedGap.ts"
 
-export interface Options {
-  readonly machine: StateMachine["Service"]
+export interface Options extends HostedMachine {
   readonly sessionTable: SessionTable
   readonly forwarding: Pick<CommandRouter, "applied" | "discardReplies" | "restored" | "setDue" | "timeAdvanced">
-  /** Undefined if this node does not support watches. */
-  readonly feed: ChangeNotifier | undefined
   readonly queryTime: Pick<QueryTime, "advance" | "now" | "setDue">
   readonly admitReads?: ApplyTarget["admitReads"]
   /** Whether the node has started with the log of a cluster below feature level 3. */
@@ -80,7 +75,6 @@ export class SessionStateMachine implements ApplyTarget {
   readonly typedState: TypedGap | undefined
   private readonly options: Options
   private readonly services: ServiceList
-  private readonly typed: TypedMachine | undefined
   private readonly nextChange: NextDue
   private readonly applyPacked: ApplyPacked
   private readonly readEagerly: StateMachine["Service"]["read"]
@@ -97,19 +91,15 @@ export class SessionStateMachine implements ApplyTarget {
 
   constructor(options: Options) {
     this.options = options
-    this.services = new ServiceList(options.machine)
-    const { apply, read } = options.machine
-    this.readEagerly = Eager.read.find(read) ?? read
-    this.applyPacked = applyPacked.find(apply)?.(options.context)
-      ?? ((commands) => apply(commands.toArray()))
+    this.services = new ServiceList(options)
+    const { machine: { apply, keep, read }, parts, typed } = options
+    this.readEagerly = options.readEagerly ?? read
+    this.applyPacked = options.applyPacked?.(options.context) ?? ((commands) => apply(commands.toArray()))
     this.admitReads = options.admitReads
     this.nameOf = options.machine.nameOf
     this.timeInFunctions = options.machine.timeInFunctions
-    const { keep } = options.machine
     this.keep = keep && (() => this.captureState(keep))
-    const parts = partSet.find(options.machine)
     const queues = parts?.queues
-    const typed = this.typed = typedMachine.find(options.machine)
     this.nextChange = new NextDue(options.clock, typed?.deadlines)
     // An application's wrapper with its own `restore` may hold further state, which a fetch would miss.
     const canFetch = typed !== undefined && (queues !== undefined || typed.restore === options.machine.restore)
@@ -118,7 +108,7 @@ export class SessionStateMachine implements ApplyTarget {
   }
 
   apply(entries: Entries): Effect.Effect<Applied> {
-    const { clock, sessionTable, machine } = this.options
+    const { clock, sessionTable, machine, typed } = this.options
     const { agreed, now } = sessionTable
     const readAt = clock.now()
     const rest = this.gap?.takeRest()
@@ -135,9 +125,7 @@ export class SessionStateMachine implements ApplyTarget {
         () => {
           const failure = this.dateObstacle()
           if (failure !== undefined) return Effect.succeed(blockedAt(entries.first, failure, readAt))
-          if (this.typed?.times.hasReplaced(agreed, sessionTable.agreed) === true) {
-            this.typed.reportRollout(entries.first)
-          }
+          if (typed?.times.hasReplaced(agreed, sessionTable.agreed) === true) typed.reportRollout(entries.first)
           return this.applyBatch(entries, read, now, readAt)
         }
       )
@@ -150,7 +138,7 @@ export class SessionStateMachine implements ApplyTarget {
 
   /** `now` is the cluster time before the entries. */
   private applyBatch(entries: Entries, read: Deduplicate.Batch, now: number, readAt: number): Effect.Effect<Applied> {
-    const { clock, sessionTable } = this.options
+    const { clock, sessionTable, typed } = this.options
     const { last, sent } = read
     const commands = this.gap?.withoutTyped(read.commands) ?? read.commands
     const { bytes: { length: bytes }, first, runs } = entries
@@ -158,7 +146,7 @@ export class SessionStateMachine implements ApplyTarget {
     // A date entry can make a change due although the cluster time stands still.
     const hasAdvanced = sessionTable.now > now || date?.index === first
     const missing = hasAdvanced && this.gap === undefined ? this.services.missingDue : undefined
-    if (missing !== undefined && this.typed?.trace.skips(first, missing.reason) !== true) {
+    if (missing !== undefined && typed?.trace.skips(first, missing.reason) !== true) {
       sessionTable.isAhead = true
       // Only a rollback makes the leader change the version. Otherwise the node would fetch after every entry.
       const needsTypedState = missing.isRollback && this.typedState?.open({ last, runs, commands })
@@ -359,24 +347,24 @@ export class SessionStateMachine implements ApplyTarget {
    * then applies the commands of this batch.
    */
   private advanceTime(now: number, readAt: number) {
-    const { clock, forwarding, sessionTable: { agreed }, machine, queryTime } = this.options
+    const { clock, forwarding, sessionTable: { agreed }, machine, queryTime, typed } = this.options
     queryTime.advance()
     forwarding.timeAdvanced(now, readAt)
     const deadline = this.gap === undefined ? machine.due?.(agreed) : undefined
     if (deadline === undefined || deadline > now) return undefined
     const startedAt = clock.now()
     const services = machine.wake?.(now, agreed) ?? undefined
-    const name = this.typed === undefined
+    const name = typed === undefined
       ? "the wake function of the state machine"
-      : `the onDue function of ${(services ?? this.typed.deadlines.map(({ id }) => id)).join(" and ")}`
+      : `the onDue function of ${(services ?? typed.deadlines.map(({ id }) => id)).join(" and ")}`
     return { deadline, services, name, millis: clock.now() - startedAt }
   }
 
   /** Returns an error message if a service with dates has a state in cluster time. Its own commands follow a date. */
   private dateObstacle(): string | undefined {
-    const { sessionTable, startsBelowLevel3 = false } = this.options
+    const { sessionTable, startsBelowLevel3 = false, typed } = this.options
     if (this.gap !== undefined) return undefined
-    const obstacle = this.typed?.dateObstacle(startsBelowLevel3 && sessionTable.date === undefined)
+    const obstacle = typed?.dateObstacle(startsBelowLevel3 && sessionTable.date === undefined)
     if (obstacle !== undefined) sessionTable.isAhead = true
     return obstacle
   }

@@ -3,7 +3,6 @@
  *
  * It buffers nothing per watcher. Each watcher remembers the last version that it saw, and waits for a newer one.
  */
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { LogPosition } from "../../../engine/data/LogPosition.ts"
 import type { Fatal } from "../../../RaftError.ts"
@@ -84,8 +83,3 @@ export class ChangeNotifier {
     })
   }
 }
-
-/** The change notifier for a node to use. Nodes without a typed service have none. */
-export const Current = Context.Reference<ChangeNotifier | undefined>("effect-raft/Feed", {
-  defaultValue: () => undefined
-})

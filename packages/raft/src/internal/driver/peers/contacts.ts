@@ -8,7 +8,7 @@ import type * as Scope from "effect/Scope"
 import * as Log from "../../../engine/data/Log.ts"
 import { type Member, reachable } from "../../../engine/data/membership/Membership.ts"
 import type { State } from "../../../engine/data/State.ts"
-import { PeerList } from "../../../shared/PeerList.ts"
+import type { PeerList } from "../../../shared/PeerList.ts"
 import type { Connection } from "../../../Transport.ts"
 import type { Current } from "../engineState.ts"
 
@@ -19,13 +19,13 @@ export interface Contacts {
   readonly connectTo: (node: Member) => Effect.Effect<void, never, Scope.Scope>
 }
 
-/** The fallback addresses come from the `PeerList`, or else from the `initial` members. */
-export const makeContacts = Effect.fnUntraced(function*(
+/** The fallback addresses, which may be newer than those in the log, come from `peers` or the `initial` members. */
+export const makeContacts = (
   connection: Connection,
   current: Current,
+  peers: PeerList | undefined,
   initial: ReadonlyArray<Member>
-): Effect.fn.Return<Contacts> {
-  const peers = yield* PeerList
+): Contacts => {
   const guests: Array<Member> = []
   const setMembers = ({ log, successors }: State) => {
     const all = [...reachable(Log.membership(log)), ...successors?.members ?? [], ...guests]
@@ -39,4 +39,4 @@ export const makeContacts = Effect.fnUntraced(function*(
     connectTo: (node) =>
       Effect.acquireRelease(update(() => guests.push(node)), () => update(() => guests.splice(guests.indexOf(node), 1)))
   }
-})
+}

@@ -3,7 +3,6 @@
  * services. Each would skip the other's commands, and a snapshot would then drop those commands from the log.
  */
 import { machinesIn } from "../../capabilities/serviceCapabilities.ts"
-import * as Attachment from "../../primitives/attachment.ts"
 
 /**
  * The kinds that a node can advertise in the handshake. `@typed` is a `Replicated` service. `@unprefixed` is a part
@@ -12,9 +11,6 @@ import * as Attachment from "../../primitives/attachment.ts"
 const all = ["@typed", "@unprefixed", "@prefixed"] as const
 
 export type ServiceKind = typeof all[number]
-
-/** Attached to the `StateMachine` of a node that hosts services. */
-export const serviceKinds = Attachment.make<ReadonlyArray<ServiceKind>>("serviceKinds")
 
 /** Whether a peer shows that it does not run a state machine. A peer with only one advertises just its kind. */
 export const lacks = (capabilities: ReadonlyArray<string>, id: string, kind: ServiceKind): boolean => {

@@ -1,16 +1,14 @@
 /** The line that says who a starting node is, where its data is, and whether it creates a cluster. */
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as References from "effect/References"
 import * as Log from "../../../engine/data/Log.ts"
 import type { State } from "../../../engine/data/State.ts"
 import { release } from "./version.ts"
 
-/** Where a production node runs. Other nodes log no start. */
-export const NodeLocation = Context.Reference<{ readonly address: string; readonly directory: string } | undefined>(
-  "effect-raft/NodeLocation",
-  { defaultValue: () => undefined }
-)
+export interface Location {
+  readonly address: string
+  readonly directory: string
+}
 
 const originOf = ({ log }: State): string => {
   const ids = Log.membership(log).members.map(({ id }) => id)
@@ -22,8 +20,7 @@ const originOf = ({ log }: State): string => {
 }
 
 /** Logs to stderr, because a script with a single node may print its result on stdout. */
-export const write = Effect.fnUntraced(function*(state: State) {
-  const location = yield* NodeLocation
+export const write = Effect.fnUntraced(function*(state: State, location: Location | undefined) {
   if (location === undefined) return
   const { address, directory } = location
   yield* Effect.logInfo(

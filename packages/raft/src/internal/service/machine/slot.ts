@@ -1,5 +1,4 @@
 /** The place of one typed service in a node's state machine. A command reads and replaces only its own slot's state. */
-import * as Attachment from "../../primitives/attachment.ts"
 import type { HostedService } from "../definition/hostedService.ts"
 import { DueHandlers, type Options as DueOptions } from "./dueHandlers.ts"
 import { MutationCheck } from "./mutationCheck.ts"
@@ -14,9 +13,6 @@ export interface ServiceState {
 /** Whether a service has its initial state, which snapshots may omit. */
 export const isInitial = ({ isDerived, service, state }: ServiceState): boolean =>
   isDerived || Object.is(state, service.initial)
-
-/** Attached to the `StateMachine` of typed services, so that a rehearsal can read and replace their states. */
-export const machineSlots = Attachment.make<ReadonlyArray<Slot>>("Slots")
 
 export class Slot implements ServiceState {
   readonly id: string

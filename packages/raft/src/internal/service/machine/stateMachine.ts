@@ -16,10 +16,9 @@ import * as StateMachine from "../../../StateMachine.ts"
 import { firstIn } from "../../capabilities/serviceCapabilities.ts"
 import { TimeCapabilities } from "../../capabilities/timeCapabilities.ts"
 import type { WorkMeter } from "../../clocks/timeBudget.ts"
-import { type ApplyPacked, applyPacked, PackedCommands } from "../../machine/packedCommands.ts"
+import { type ApplyPacked, type PackedCommands, unpacked } from "../../machine/packedCommands.ts"
 import { isChecked, ReplayTrace } from "../../machine/replayTrace.ts"
-import { typedMachine } from "../../machine/typedMachine.ts"
-import * as Eager from "../../primitives/eager.ts"
+import type { TypedMachine } from "../../machine/typedMachine.ts"
 import { isExhaustion } from "../../primitives/resourceErrors.ts"
 import { messageOf } from "../../reporting/defects.ts"
 import { sharingRows } from "../../sortedMap/validation.ts"
@@ -51,7 +50,7 @@ import * as InvalidRowsReport from "./invalidRowsReport.ts"
 import { mutationWarning } from "./mutationCheck.ts"
 import { initialStates, snapshotsOf, stabilizeStored, type States } from "./nodeSnapshots.ts"
 import { type Observer, type Route, routesOf } from "./routes.ts"
-import { isInitial, machineSlots, Slot } from "./slot.ts"
+import { isInitial, Slot } from "./slot.ts"
 
 /** The reply of a command that failed with a declared error. */
 class ExpectedError extends Data.Class<{ readonly error: unknown }> {}
@@ -488,23 +487,24 @@ const whyUnsupported = (defect: unknown): string | undefined => {
 }
 
 /** The node asks the cluster to disable the `unwanted` capabilities of normalization. */
-export const make = (
-  services: HostedServices,
-  options: Options = {},
-  unwanted: ReadonlyArray<string> = []
-): StateMachine.StateMachine["Service"] => {
+export const make = (services: HostedServices, options: Options = {}, unwanted: ReadonlyArray<string> = []) => {
   const machine = new Machine(services, options)
   const isTimed = !isSingle(services) || services.first.due !== undefined
-  const applyIn = (context: Context.Context<never>): ApplyPacked => {
+  const applyPacked = (context: Context.Context<never>): ApplyPacked => {
     const isStrict = Context.get(context, RejectInvalidStates)
     const clock = Context.get(context, Clock.Clock)
     return (commands) => machine.apply(commands, isStrict, clock)
   }
-  const apply = (commands: ReadonlyArray<StateMachine.Command>) =>
-    Effect.contextWith((context: Context.Context<never>) => applyIn(context)(PackedCommands.of(commands)))
+  const readEagerly = (query: unknown, applied: Index, now = 0) => {
+    try {
+      return machine.read(query, applied, now)
+    } catch (defect) {
+      return Effect.die(defect)
+    }
+  }
   const service: StateMachine.StateMachine["Service"] = {
     snapshot: Effect.sync(() => machine.snapshot()),
-    apply: applyPacked.attach(apply, applyIn),
+    apply: unpacked(applyPacked),
     timeInFunctions: () => machine.timeInFunctions(),
     restore: (chunks) =>
       withoutParts(chunks, (bytes) => SnapshotCapabilities.use((agreed) => {
@@ -512,16 +512,7 @@ export const make = (
         machine.dateConversion?.restoring(agreed())
         return machine.restore(bytes)
       }), () => machine.reset()),
-    read: Eager.read.attach(
-      (query: unknown, applied: Index, now = 0) => Effect.suspend(() => machine.read(query, applied, now)),
-      (query, applied, now = 0) => {
-        try {
-          return machine.read(query, applied, now)
-        } catch (defect) {
-          return Effect.die(defect)
-        }
-      }
-    ),
+    read: (query, applied, now = 0) => Effect.suspend(() => machine.read(query, applied, now)),
     nameOf: (work) => machine.nameOf(work),
     keep: () => machine.keep(),
     abilities: [
@@ -535,7 +526,7 @@ export const make = (
       wake: (now, agreed) => machine.wake(now, agreed)
     })
   }
-  return typedMachine.attach(machineSlots.attach(service, machine.slots), {
+  const typed: TypedMachine = {
     ...service,
     trace: machine.trace,
     readsTime: options.readsTime ?? false,
@@ -550,5 +541,9 @@ export const make = (
     keep: () => machine.keep(),
     encode: (meter) => machine.snapshot(meter),
     replace: (chunks) => machine.replace(chunks)
-  })
+  }
+  return { machine: service, applyPacked, readEagerly, typed, slots: machine.slots }
 }
+
+/** The `HostedMachine` of typed services. A rehearsal also reads and replaces the states in its `slots`. */
+export type Typed = ReturnType<typeof make>

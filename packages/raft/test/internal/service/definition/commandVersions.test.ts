@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
-import { typedMachine } from "../../../../src/internal/machine/typedMachine.ts"
+import { fromStateMachine } from "../../../../src/internal/hosting/publicBoundary.ts"
 
 const definition = {
   state: Schema.Int,
@@ -35,6 +35,6 @@ it.effect("the methods of a class instance serve as handlers", () =>
 
 it.effect("the replay check sees the source text of a method", () =>
   Effect.gen(function*() {
-    const sources = typedMachine.find(yield* makeMachine)?.trace.sources
+    const sources = fromStateMachine(yield* makeMachine).typed?.trace.sources
     assert.include(sources?.get("app/Counter.Add@2"), "this.Next(state)")
   }))

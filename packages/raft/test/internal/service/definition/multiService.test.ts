@@ -15,6 +15,8 @@ import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import { logged } from "../../../clusters/TypedNodes.ts"
 import { settle } from "../../../fixtures/VirtualTime.ts"
 
+const machineOf = (services: Parameters<typeof Machine.make>[0]) => Machine.make(services).machine
+
 const { ids } = TypedCluster
 
 /** Defines two services with the same command and query names. Each state is reset some time after its first change. */
@@ -212,7 +214,7 @@ describe("the state of several services", () => {
   it("has timed changes only once all members support them", () => {
     const service = { ...hostedOf(Votes), due: () => 7, onDue: () => empty }
     for (const others of [[], [hostedOf(Likes)]]) {
-      const { due } = Machine.make({ first: service, others, retired: [] })
+      const { due } = machineOf({ first: service, others, retired: [] })
       assert.deepStrictEqual([due?.([]), due?.(["app/Votes+due"])], [Infinity, 7])
     }
     const abilities = abilitiesOf({ first: service, others: [hostedOf(Likes)], retired: [] })
@@ -227,7 +229,7 @@ describe("the state of several services", () => {
     Effect.gen(function*() {
       const wrong = { ...functions(5), Add: () => [{ total: Number.NaN, until: 0 }, 0] }
       const likes = { ...hostedOf(Likes), handlers: wrong }
-      const machine = Machine.make({ first: hostedOf(Votes), others: [likes], retired: [] })
+      const machine = machineOf({ first: hostedOf(Votes), others: [likes], retired: [] })
       const [reply] = yield* machine.apply([likeOnce])
       assert.instanceOf(reply, CommandFailed)
       assert.strictEqual(yield* machine.read({ tag: "app/Likes/Total", payload: {} }, 1), 0)
@@ -235,7 +237,7 @@ describe("the state of several services", () => {
 
   it.effect("updates only the watchers of the service that changed", () =>
     Effect.gen(function*() {
-      const machine = Machine.make({ first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] })
+      const machine = machineOf({ first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] })
       const query = Effect.fnUntraced(function*(tag: string, last = LocalQueries.noResult) {
         let latest = last
         yield* machine.read(
@@ -254,7 +256,7 @@ describe("the state of several services", () => {
     Effect.gen(function*() {
       const failing = { ...functions(5), Add: () => Result.fail("full") }
       const likes = { ...hostedOf(Likes), handlers: failing }
-      const machine = Machine.make({ first: hostedOf(Votes), others: [likes], retired: [] })
+      const machine = machineOf({ first: hostedOf(Votes), others: [likes], retired: [] })
       const [reply] = yield* machine.apply([likeOnce])
       assert.isTrue(Machine.isExpectedError(reply) && reply.error === "full")
       assert.strictEqual(yield* machine.read({ tag: "app/Likes/Total", payload: {} }, 1), 0)
@@ -264,7 +266,7 @@ describe("the state of several services", () => {
 describe("a service whose name starts with the name of a retired service", () => {
   it.effect("keeps its commands", () =>
     Effect.gen(function*() {
-      const machine = Machine.make(
+      const machine = machineOf(
         { first: hostedOf(Votes), others: [hostedOf(Likes)], retired: ["app/Like"] }
       )
       assert.deepStrictEqual(yield* machine.apply([likeOnce]), [2])
@@ -278,7 +280,7 @@ describe("the snapshot of several services", () => {
   it.effect("is rejected by a version that runs only some of them", () =>
     Effect.gen(function*() {
       const both = { first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] }
-      const [machine, other] = [Machine.make(both), Machine.make({ ...both, others: [] })]
+      const [machine, other] = [machineOf(both), machineOf({ ...both, others: [] })]
       yield* machine.apply([likeOnce])
       const snapshot = yield* machine.snapshot
       const exit = yield* Effect.exit(other.restore(snapshot))
@@ -288,7 +290,7 @@ describe("the snapshot of several services", () => {
   it.effect("contains only the first service's state until another service has changed", () =>
     Effect.gen(function*() {
       const options = { first: hostedOf(Votes), others: [hostedOf(Likes)], retired: [] }
-      const machine = Machine.make(options)
+      const machine = machineOf(options)
       const apply = (index: number, command: string) =>
         machine.apply([{ position: { term: 1, index }, payload: new TextEncoder().encode(command) }])
       yield* apply(1, "[\"Add\",{\"amount\":1}]")
@@ -312,8 +314,8 @@ describe("a state whose JSON starts like a snapshot envelope", () => {
       class Texts extends Replicated.Service<Texts>()("app/Texts", { state, commands: {}, queries: {} }) {}
       const first = hostedOf(Texts)
       for (const retired of [[], ["app/Old"]]) {
-        const machine = Machine.make({ first: { ...first, initial: value }, others: [], retired })
-        const other = Machine.make({ first, others: [], retired })
+        const machine = machineOf({ first: { ...first, initial: value }, others: [], retired })
+        const other = machineOf({ first, others: [], retired })
         yield* other.restore(yield* machine.snapshot)
         const text = yield* Stream.mkString(Stream.decodeText(Stream.unwrap(other.snapshot)))
         const expected = retired.length === 0 ? value : ["effect-raft/services", { "app/Texts": value }, retired]

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Locks, Replicated } from "effect-raft"
-import { typedMachine } from "../../../../src/internal/machine/typedMachine.ts"
+import { fromStateMachine } from "../../../../src/internal/hosting/publicBoundary.ts"
 import { takesTime } from "../../../../src/internal/service/definition/timeReaders.ts"
 import { Auctions, handlers, initial, type State } from "../../../fixtures/DatedCluster.ts"
 import { dates, layerOf } from "../../../fixtures/TimedServices.ts"
@@ -32,7 +32,7 @@ it.effect.each<{ reader: string; own: Partial<typeof handlers>; ticks: boolean; 
     Effect.gen(function*() {
       const layers = [layerOf("Offers", dates), Locks.layer, Auctions.toLayer(initial, { ...timeless, ...own })]
       for (const order of [layers, layers.toReversed()]) {
-        const { readsTime, times } = typedMachine.find(yield* Replicated.describe(order).machine)!
+        const { readsTime, times } = fromStateMachine(yield* Replicated.describe(order).machine).typed!
         assert.strictEqual(readsTime, ticks)
         const logged = times.choose([], { agreed: [], common: [], hasLevel3: true, isEnabled: () => true })
         assert.deepStrictEqual(logged, stores ? ["app/Auctions+cluster"] : [])

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Stream } from "effect"
 import { Replicated } from "effect-raft"
-import { typedMachine } from "../../../../src/internal/machine/typedMachine.ts"
+import { fromStateMachine } from "../../../../src/internal/hosting/publicBoundary.ts"
 import { RerunBatch } from "../../../../src/internal/service/definition/localQueries.ts"
 import { SnapshotCapabilities } from "../../../../src/shared/SnapshotCapabilities.ts"
 import { epoch, initial, type State } from "../../../fixtures/DatedCluster.ts"
@@ -23,7 +23,7 @@ const queryLead = 7
 const machineOf = Effect.fnUntraced(function*(order: ReadonlyArray<string>, options: Record<string, Options>) {
   const description = Replicated.describe(order.map((id) => layerOf(id, options[id]!)))
   const machine = yield* description.machine
-  const typed = typedMachine.find(machine)!
+  const typed = fromStateMachine(machine).typed!
   if (typed.calendar !== undefined) {
     const logged = { index: 1, offset: epoch, floor: 0 }
     typed.calendar.connect({ logged, needsFinalization: false, forQuery: (time) => epoch + time + queryLead })

@@ -1,0 +1,45 @@
+/**
+ * Carries the driver's arguments through the public API, which has only a `StateMachine` and a context for them. The
+ * driver itself looks nothing up.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { MembershipManager } from "../../shared/MembershipManager.ts"
+import { PeerList } from "../../shared/PeerList.ts"
+import { StateMachine } from "../../StateMachine.ts"
+import type { HostedMachine } from "../commands/services/hostedMachine.ts"
+import type { Inspector, Node } from "../inspection/contract.ts"
+import type { Location } from "../observability/status/startLog.ts"
+import * as Attachment from "../primitives/attachment.ts"
+
+/** Only a node with typed services has `inspect`, so other nodes do not load the inspector's code. */
+type Hosted = HostedMachine & { readonly inspect?: ((node: Node) => Inspector) | undefined }
+
+/** Every release uses this name, so that a second copy of the package is reported whatever its version. */
+const attached = Attachment.make<Hosted>("TypedMachine")
+
+export const toStateMachine = (hosted: Hosted): StateMachine["Service"] => attached.attach({ ...hosted.machine }, hosted)
+
+/**
+ * An application may wrap a service's machine, as in `{ ...machine, apply: logged(machine.apply) }`. The spread keeps
+ * the attachment. The node must then call the wrapper, so the faster variant of a replaced function is dropped.
+ */
+export const fromStateMachine = (machine: StateMachine["Service"]): Hosted => {
+  const hosted = attached.find(machine)
+  const applyPacked = machine.apply === hosted?.machine.apply ? hosted.applyPacked : undefined
+  const readEagerly = machine.read === hosted?.machine.read ? hosted.readEagerly : undefined
+  return { ...hosted, machine, applyPacked, readEagerly }
+}
+
+/** Where a production node runs. Other nodes log no start. */
+export const NodeLocation = Context.Reference<Location | undefined>("effect-raft/NodeLocation", {
+  defaultValue: () => undefined
+})
+
+/** Runs once, when a node starts. `@effect-raft/node` provides the three references. */
+export const read = Effect.all({
+  hosted: Effect.map(StateMachine, fromStateMachine),
+  peers: PeerList,
+  location: NodeLocation,
+  manager: MembershipManager
+})
