@@ -8,24 +8,14 @@
  * Older versions forward commands without an admission check. The leader checks those commands, and cancels the
  * sequence numbers of any that it rejects.
  */
-import type { Input } from "../../../engine/data/Input.ts"
 import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
-import type { Handle } from "../../../engine/data/State.ts"
 import { countFitting, hasCapacity, type Limits } from "../../primitives/batchLimits.ts"
 import type { Admission } from "../admission.ts"
 import { decode, type EntryMetadata, join, rowOf, type Rows, split, stamp } from "../entryFormat.ts"
+import type { Batch } from "../proposalSource.ts"
 import type { ServiceOrder } from "../services/serviceOrder.ts"
 import { maxSessions, type SessionTable } from "../sessions/sessionTable.ts"
 import type { Commands, ForwardingMessage, LeaderResponse } from "./forwardingMessages.ts"
-
-/**
- * The entries that the leader appends in one iteration. The engine accepts all or none of them, because a cancellation
- * must not be logged without the commands before it.
- */
-interface Batch extends Rows {
-  readonly handle: Handle
-  readonly received: ReadonlyArray<ReceivedCommands>
-}
 
 /** Forwarded commands and their sender. Their session is in the session table. */
 interface ReceivedCommands {
@@ -60,8 +50,6 @@ export interface Options {
   readonly sessionTable: SessionTable
   /** Translates commands if this node lists its typed services in another order than the log. */
   readonly order?: ServiceOrder | undefined
-  /** Returns the handle of a new batch of proposals. */
-  readonly nextHandle: () => Handle
   /** The maximum bytes of queued messages. Further messages are dropped, and their senders retransmit them. */
   readonly maxBytes: number
   /** The maximum bytes appended per iteration, in one write, unless a single message is larger. */
@@ -91,8 +79,6 @@ export class ForwardReceiver {
   private term: Term | undefined
   /** The next sequence number to append, for each session that has sent commands in this term. */
   private readonly next = new Map<Index, number>()
-  /** The batch proposed to the engine in this iteration. */
-  private batch: Batch | undefined
   /** Whether messages remain for the next iteration. */
   hasMore = false
   /** Whether messages wait until this node has applied the entry that opens their session. */
@@ -123,18 +109,17 @@ export class ForwardReceiver {
   }
 
   /**
-   * Returns the proposal for the queued commands and the leader's metadata entries. Messages stay queued until a new
+   * Returns the batch of the queued commands and the leader's metadata entries. Messages stay queued until a new
    * leader has applied the first entry of its term. They are dropped if this node is not the leader.
    */
-  collect(now: number, state: IterationState): Input | undefined {
+  collect(state: IterationState): Batch | undefined {
     const { isLeader, metadata = none, term, time } = state
-    this.batch = undefined
     this.hasMore = false
     if (term !== this.term) this.next.clear()
     this.term = term
     if (term === undefined && isLeader) return undefined
     const arrivals = this.take(state)
-    return term === undefined ? undefined : this.propose(now, arrivals, metadata, time)
+    return term === undefined ? undefined : this.batchOf(arrivals, metadata, time)
   }
 
   /** Dequeues as many messages as fit into one batch. */
@@ -160,19 +145,8 @@ export class ForwardReceiver {
       && this.options.sessionTable.find(message.session) === undefined
   }
 
-  /** Returns the entries of this iteration's batch; undefined if the handle refers to another batch. */
-  entries(handle: Handle): Rows | undefined {
-    return this.batch?.handle === handle ? this.batch : undefined
-  }
-
-  /** Called when the engine accepts the batch. */
-  accepted(): void {
-    this.acknowledge(this.batch?.received ?? [], 0)
-  }
-
-  /** Called when the engine rejects the batch. */
-  rejected(): void {
-    const { received = [] } = this.batch ?? {}
+  /** The engine has refused the batch, so the senders must send its commands again. */
+  private onRefused(received: ReadonlyArray<ReceivedCommands>): void {
     for (const { commands: { first, session }, isInOrder } of [...received].reverse()) {
       if (isInOrder) this.next.set(session, first)
     }
@@ -193,12 +167,12 @@ export class ForwardReceiver {
     }
   }
 
-  private propose(
-    now: number,
+  /** There is only one batch, because a cancellation must not be logged without the commands before it. */
+  private batchOf(
     arrivals: ReadonlyArray<Arrival>,
     metadata: ReadonlyArray<EntryMetadata>,
     time: number | undefined
-  ): Input | undefined {
+  ): Batch | undefined {
     const rowBatches: Array<Rows> = metadata.map(rowOf)
     const received: Array<ReceivedCommands> = []
     for (const { from, message } of arrivals) {
@@ -213,14 +187,11 @@ export class ForwardReceiver {
     }
     if (rowBatches.length === 0) return void this.acknowledge(received, 0)
     const rows = join(rowBatches)
-    const stamped = time === undefined ? rows : stamp(rows, time)
-    const handle = this.options.nextHandle()
-    this.batch = { handle, received, ...stamped }
-    const { bytes, ends } = stamped
-    // If a follower forwarded some of these commands, its callers are waiting, so the leader announces the commit
-    // immediately.
-    const isAwaited = arrivals.some(({ from }) => from !== this.options.id) || undefined
-    return { _tag: "Propose", now, batch: handle, count: ends.length, bytes: bytes.length, isAwaited }
+    return {
+      rows: time === undefined ? rows : stamp(rows, time),
+      isAwaited: arrivals.some(({ from }) => from !== this.options.id) || undefined,
+      decided: ({ _tag }) => _tag === "Accepted" ? this.acknowledge(received, 0) : this.onRefused(received)
+    }
   }
 
   /** Replaces each command that fails the admission check with its fallback or a cancellation. */

@@ -13,9 +13,11 @@ import {
   ForwardSender,
   type Receiver
 } from "../../../../src/internal/commands/forwarding/forwardSender.ts"
+import type { Batch } from "../../../../src/internal/commands/proposalSource.ts"
 import { read } from "../../../../src/internal/commands/sessions/deduplicate.ts"
 import { SessionTable } from "../../../../src/internal/commands/sessions/sessionTable.ts"
 import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
+import { leading } from "../../../fixtures/Nodes.ts"
 import { permissiveAdmission } from "../../../fixtures/PermissiveAdmission.ts"
 import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
@@ -24,6 +26,8 @@ const push = (forwarder: ForwardSender, payload: Uint8Array, receiver: Receiver)
   forwarder.push(command)
   return command
 }
+
+const leader = leading()
 
 type Row = readonly [term: number, bytes: Uint8Array]
 
@@ -77,7 +81,6 @@ class World {
   readonly sender: Node
   readonly leaders = [new Node(), new Node()]
   private readonly receivers: ReadonlyArray<ForwardReceiver>
-  private handle = 0
   private keys = 0
   private readonly inFlight: Array<{ readonly at: number; readonly deliver: () => void }> = []
   readonly proposed: Array<string> = []
@@ -118,7 +121,6 @@ class World {
     return new ForwardReceiver({
       id: "leader",
       sessionTable: table,
-      nextHandle: () => ++this.handle,
       maxBytes: 1000,
       maxBatchBytes: 100,
       maxBatchEntries: 4,
@@ -172,15 +174,17 @@ class World {
     this.log.push([this.term, Uint8Array.of(Entries.Kind.noop)])
     this.since = this.log.length
     const deposed = { isLeader: false, term: undefined, time: undefined, applied: 0, last: this.log.length }
-    this.receivers[(this.term + 1) % 2]?.collect(this.now, deposed)
+    this.receivers[(this.term + 1) % 2]?.collect(deposed)
   }
 
   /** The engine accepts or rejects the leader's proposal. */
-  private decide(batch: number): void {
-    if (!this.isHealed && this.random.between(0, 5) === 0) return void this.receiver.rejected()
-    const { bytes, ends } = this.receiver.entries(batch) ?? assert.fail("the batch is lost")
+  private decide({ decided, rows: { bytes, ends } }: Batch): void {
+    if (!this.isHealed && this.random.between(0, 5) === 0) {
+      return decided({ _tag: "Refused", batch: 1, reason: "Busy" }, this.now, leader)
+    }
+    const from = this.log.length + 1
     ends.forEach((end, position) => this.log.push([this.term, bytes.slice(ends[position - 1] ?? 0, end)]))
-    this.receiver.accepted()
+    decided({ _tag: "Accepted", batch: 1, from, to: this.log.length, term: this.term }, this.now, leader)
   }
 
   tick(): void {
@@ -191,8 +195,8 @@ class World {
     this.forwarder.flush(this.now, { id: `leader ${this.term}`, term: this.term })
     const ready = this.leader.done >= this.since ? this.term : undefined
     const state = { isLeader: true, term: ready, time: undefined, applied: this.leader.done, last: this.log.length }
-    const input = this.receiver.collect(this.now, state)
-    if (input?._tag === "Propose") this.decide(input.batch)
+    const batch = this.receiver.collect(state)
+    if (batch !== undefined) this.decide(batch)
     this.committed = this.random.between(this.committed, this.log.length + 1)
     for (const node of [this.sender, ...this.leaders]) {
       node.apply(this.log, this.random.between(node.done, this.committed + 1))
