@@ -13,7 +13,6 @@ import type { Index, LogPosition } from "../../../engine/data/LogPosition.ts"
 import { SnapshotCapabilities } from "../../../shared/SnapshotCapabilities.ts"
 import * as Text from "../../../shared/Text.ts"
 import * as StateMachine from "../../../StateMachine.ts"
-import { firstIn } from "../../capabilities/serviceCapabilities.ts"
 import { TimeCapabilities } from "../../capabilities/timeCapabilities.ts"
 import type { WorkMeter } from "../../clocks/timeBudget.ts"
 import { type ApplyPacked, type PackedCommands, unpacked } from "../../machine/packedCommands.ts"
@@ -22,7 +21,7 @@ import type { TypedMachine } from "../../machine/typedMachine.ts"
 import { isExhaustion } from "../../primitives/resourceErrors.ts"
 import { messageOf } from "../../reporting/defects.ts"
 import { sharingRows } from "../../sortedMap/validation.ts"
-import { Rejection, type Rule, ruleFor } from "../../state/normalize/stateRule.ts"
+import { Rejection, ruleFor } from "../../state/normalize/stateRule.ts"
 import * as WholeCopies from "../../state/normalize/wholeCopies.ts"
 import type { Conversion } from "../../state/snapshot/partCodec.ts"
 import { Unsupported } from "../../state/snapshot/unsupported.ts"
@@ -40,7 +39,8 @@ import {
 import { abilitiesOf, codecsOf, type HostedServices, isOwner, isSingle, nameIn } from "../definition/multiService.ts"
 import type { Codecs } from "../format/codecs.ts"
 import type { StateCodec } from "../format/stateMigrations.ts"
-import { capabilities, findingsFor } from "../legacy/capabilities.ts"
+import { capabilities } from "../legacy/capabilities.ts"
+import * as CommandRules from "../legacy/commandRules.ts"
 import * as LegacySnapshots from "../legacy/snapshots.ts"
 import { normalizeInitial } from "../restore/initialState.ts"
 import { restoreFrom, withoutParts } from "../restore/restoreState.ts"
@@ -129,14 +129,13 @@ class Machine {
   private readonly conversion: Conversion
   private readonly reportInvalidRows: ReturnType<typeof InvalidRowsReport.make>
   private isStrict = false
-  private rule: Rule = "legacy"
+  private readonly rulesFor: ReturnType<typeof CommandRules.make>
+  /** Chosen in `agree`. */
+  private rules: CommandRules.CommandRules
   /** The capabilities that the cluster has enabled. */
   private agreed: ReadonlyArray<string> = []
   /** The revision of the state that was restored from a snapshot, until `agree` reports its capabilities. */
   private restoredRevision: number | undefined
-  /** Below feature level 2, a successful `Result` fails its command, as it does on 0.5.0. */
-  private acceptsResults: boolean
-  private findings = findingsFor([])
   /** The keys of the warnings that were already logged. Each command logs each kind of warning only once. */
   private readonly logged = new Set<string>()
   private warnings: Array<Effect.Effect<void>> = []
@@ -162,7 +161,8 @@ class Machine {
     this.reportInvalidRows = InvalidRowsReport.make([first, ...others])
     this.dateConversion = calendar && new DateConversion(this.slots, calendar)
     this.conversion = options.losesInitialField === true ? "tolerant" : "checked"
-    this.acceptsResults = options.recordsFirst !== true
+    this.rulesFor = CommandRules.make(services, options.recordsFirst === true)
+    this.rules = this.rulesFor("legacy", [])
   }
 
   /** Applies commands synchronously. The returned effect only logs warnings. */
@@ -170,7 +170,7 @@ class Machine {
     this.isStrict = isStrict
     this.clock = commands.length > maxTimedBatch ? undefined : clock
     this.handlerNanos = 0
-    return this.afterWarnings(sharingRows(this.findings.sharesRows, () => this.applyAll(commands)))
+    return this.afterWarnings(sharingRows(this.rules.findings.sharesRows, () => this.applyAll(commands)))
   }
 
   private applyAll(commands: PackedCommands): ReadonlyArray<unknown> {
@@ -289,15 +289,15 @@ class Machine {
         () => Effect.yieldNow
       )
     }
-    return this.rule === "legacy"
+    return this.rules.rule === "legacy"
       ? Stream.unwrap(Effect.map(LegacySnapshots.conversionOf(snapshots, states), encode))
       : encode(this.conversion)
   }
 
   keep(): StateMachine.KeptState {
-    const kept = this.snapshots.keep(this.capture(), this.rule, this.agreed)
+    const kept = this.snapshots.keep(this.capture(), this.rules.rule, this.agreed)
     // Under the legacy rule, a restart can change a healthy member's state.
-    return this.trace.observe(kept, this.rule === "legacy" ? undefined : kept.services)
+    return this.trace.observe(kept, this.rules.rule === "legacy" ? undefined : kept.services)
   }
 
   /** See `TypedMachine`. */
@@ -323,7 +323,7 @@ class Machine {
   /** Returns to the state of a new node, because a disaster recovery may have dropped all commands so far. */
   reset(): void {
     this.load(initialStates(this.services))
-    this.rule = "legacy"
+    this.rules = this.rulesFor("legacy", this.agreed)
     this.restoredRevision = undefined
   }
 
@@ -331,11 +331,10 @@ class Machine {
   agree(agreed: ReadonlyArray<string>): Effect.Effect<void> {
     const [rule, isRestored] = [ruleFor(agreed), this.restoredRevision === this.revision]
     this.agreed = agreed
-    this.acceptsResults = this.options.recordsFirst !== true || firstIn(agreed) !== undefined
-    this.findings = findingsFor(agreed)
+    this.rules = this.rulesFor(this.rules.rule, agreed)
     this.restoredRevision = undefined
     this.dateConversion?.agree(agreed)
-    if (rule === this.rule && !isRestored) return Effect.void
+    if (rule === this.rules.rule && !isRestored) return Effect.void
     const { id, services, snapshots } = this
     const stabilize = (states: States) => stabilizeStored(states, services)
     const upgraded = rule === "normalized" && !isRestored
@@ -343,7 +342,7 @@ class Machine {
       : Effect.succeed(this.capture())
     return Effect.map(upgraded, (states) => {
       this.load(states)
-      this.rule = rule
+      this.rules = this.rulesFor(rule, agreed)
       this.deriveInitialStates()
     })
   }
@@ -352,7 +351,7 @@ class Machine {
   private deriveInitialStates(): void {
     for (const slot of this.slots) {
       if (isOwner(slot.service, this.services) || !isInitial(slot)) continue
-      const state = this.rule === "normalized" ? normalizeInitial(slot.service) : slot.service.initial
+      const state = this.rules.rule === "normalized" ? normalizeInitial(slot.service) : slot.service.initial
       // The snapshots of a single service store its normalized state.
       slot.load(state, !isSingle(this.services))
     }
@@ -391,52 +390,60 @@ class Machine {
 
   private applyOne(commands: PackedCommands, offset: number, textOf: (offset: number) => string): unknown {
     const position = { term: commands.termOf(offset), index: commands.indexOf(offset) }
-    const { codecs, id } = this
+    const { codecs, rules } = this
     let name = "a command"
     let route: Route | undefined
     try {
       const command = codecs.readCommand(commands.bytes, commands.startOf(offset), commands.endOf(offset))
-        ?? codecs.decodeCommand(textOf(offset), this.rule !== "legacy")
+        ?? codecs.decodeCommand(textOf(offset), rules.rule !== "legacy")
       name = command[0]
-      const lastFallback = this.options.trackRollouts?.(name, position.index)
-      if (lastFallback !== undefined) this.onRolledOut?.(lastFallback)
-      if (this.trace.edited.size > 0) this.trace.onCommand(this.label(name), position.index)
+      this.track(name, position.index)
       route = this.routeOf(name)
-      const returned = this.run(route, command[1], position, commands.nowOf(offset))
-      const outcome = this.acceptsResults ? HandlerResult.unwrap(returned) : returned
-      if (!HandlerResult.isPair(outcome)) {
-        return new ExpectedError({ error: HandlerResult.errorOf(route.label, outcome) })
-      }
-      const reply = HandlerResult.replyOf(outcome)
-      // Only a single service checks an unchanged state, which can fail for `undefined` or NaN. A replay must agree.
-      if (!Object.is(outcome[0], route.slot.state) || isSingle(this.services)) {
-        route.slot.load(this.accept(outcome[0], route, position.index), false)
-      }
-      return reply
+      const outcome = rules.outcomeOf(this.run(route, command[1], position, commands.nowOf(offset)))
+      return this.store(outcome, route, position.index)
     } catch (defect) {
-      if (isExhaustion(defect)) {
-        const reason = messageOf(defect)
-        throw new Error(`${this.label(name)} in entry ${position.index} ran out of stack or memory: ${reason}`, {
-          cause: defect
-        })
-      }
-      const detail = whyUnsupported(defect)
-      if (detail === undefined) return new StateMachine.CommandFailed({ command: this.label(name), defect })
-      return new StateMachine.CommandUnsupported({ detail: `${serviceIn(textOf(offset)) ?? id}: ${detail}` })
+      return this.replyTo(defect, name, position.index, textOf(offset))
     } finally {
       if (route?.isChecked !== false) this.trace.activity++
     }
   }
 
+  /** Records a command for the rollout of its handler, and for the replay check. */
+  private track(name: string, index: Index): void {
+    const lastFallback = this.options.trackRollouts?.(name, index)
+    if (lastFallback !== undefined) this.onRolledOut?.(lastFallback)
+    if (this.trace.edited.size > 0) this.trace.onCommand(this.label(name), index)
+  }
+
+  /** Keeps the state that a handler has returned, and returns the reply. */
+  private store(outcome: unknown, route: Route, index: Index): unknown {
+    const { label, slot } = route
+    if (!HandlerResult.isPair(outcome)) return new ExpectedError({ error: HandlerResult.errorOf(label, outcome) })
+    const reply = HandlerResult.replyOf(outcome)
+    if (this.rules.needsCheck(slot.state, outcome[0])) slot.load(this.accept(outcome[0], route, index), false)
+    return reply
+  }
+
+  /** Exhaustion depends on the machine, so it stops the node instead of failing the command. */
+  private replyTo(defect: unknown, name: string, index: Index, command: string): unknown {
+    if (isExhaustion(defect)) {
+      const message = `${this.label(name)} in entry ${index} ran out of stack or memory: ${messageOf(defect)}`
+      throw new Error(message, { cause: defect })
+    }
+    const detail = whyUnsupported(defect)
+    if (detail === undefined) return new StateMachine.CommandFailed({ command: this.label(name), defect })
+    return new StateMachine.CommandUnsupported({ detail: `${serviceIn(command) ?? this.id}: ${detail}` })
+  }
+
   /** Returns the state to keep. Throws if the new state is rejected. */
   private accept(after: unknown, route: Route, index: Index): unknown {
     const { label, slot: { service, state } } = route
-    const { findings } = this
+    const { findings, rule } = this.rules
     findings.invalid = findings.lostField = findings.copies = undefined
     findings.isStrict = this.isStrict
     let accepted: unknown
     try {
-      accepted = service.described.codecs.rules[this.rule](state, after, findings)
+      accepted = service.described.codecs.rules[rule](state, after, findings)
     } catch (error) {
       if (!Rejection.is(error)) throw error
       const message = `${label} returned a state that cannot be stored in a snapshot: ${error.message}`
@@ -458,7 +465,7 @@ class Machine {
 
   /** Warns once for each field of a service, whichever command copies it. */
   private warnAboutCopies(route: Route): void {
-    const { copies } = this.findings
+    const { copies } = this.rules.findings
     if (copies === undefined || !route.isChecked) return
     const { label, slot } = route
     for (const cost of copies.map(WholeCopies.describe)) this.warnOnce(`${slot.id} ${cost}`, `${label} ${cost}`)
