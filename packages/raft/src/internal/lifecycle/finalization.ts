@@ -7,7 +7,7 @@ import * as Finalization from "../../engine/rules/cluster/Finalization.ts"
 import { type Fatal, MembershipError, NotLeader, Unknown } from "../../RaftError.ts"
 import type { EventHistory } from "../observability/history/eventHistory.ts"
 import type { Status } from "../observability/status/status.ts"
-import type { NodeContext } from "./driverWiring.ts"
+import type { NodeContext } from "./nodeContext.ts"
 
 /** How often a request checks whether the level is committed, in milliseconds. */
 const pollInterval = 50

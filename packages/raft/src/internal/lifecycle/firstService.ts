@@ -5,26 +5,16 @@
 import * as Effect from "effect/Effect"
 import type { Index } from "../../engine/data/LogPosition.ts"
 import { committedLevel } from "../../engine/rules/cluster/Finalization.ts"
-import type { Options as Config } from "../../RaftConfig.ts"
-import type { OperatorStore } from "../alarms/operatorStore.ts"
 import { firstIn } from "../capabilities/serviceCapabilities.ts"
-import type { HostedMachine } from "../commands/services/hostedMachine.ts"
-import type { Current } from "../driver/engineState.ts"
 import type { PeerHandshake } from "../driver/peers/peerHandshake.ts"
-
-interface Context {
-  readonly config: Pick<Config, "acceptReplay">
-  readonly current: Current
-  readonly hosted: HostedMachine
-  readonly record: Pick<OperatorStore, "read" | "write">
-}
+import type { NodeContext } from "./nodeContext.ts"
 
 /** How often to check whether all members list the same service first, in milliseconds. */
 const pollInterval = 1000
 
 /** Must run before the node applies an entry. */
 export const remember = Effect.fnUntraced(
-  function*(context: Context, handshake: Pick<PeerHandshake, "common">, applied: () => Index) {
+  function*(context: NodeContext, handshake: Pick<PeerHandshake, "common">, applied: () => Index) {
     const { config, current, hosted: { feed, services }, record } = context
     const order = services?.order
     if (order === undefined || feed === undefined) return

@@ -58,12 +58,13 @@ import * as ProcessPauses from "../observability/warnings/processPauses.ts"
 import * as UniqueIds from "../primitives/uniqueIds.ts"
 import { withGuardedLoggers } from "../reporting/safeLoggers.ts"
 import * as AdminActions from "./adminActions.ts"
-import { assemble, type NodeContext } from "./driverWiring.ts"
+import { assemble } from "./driverWiring.ts"
 import * as Finalization from "./finalization.ts"
 import * as FirstService from "./firstService.ts"
 import { shutDownOnClose } from "./gracefulShutdown.ts"
 import * as HungWrite from "./hungWrite.ts"
 import { validateInitialMembers } from "./memberValidation.ts"
+import type { NodeContext } from "./nodeContext.ts"
 import * as OpenStorage from "./openStorage.ts"
 import * as Supervisor from "./supervisor.ts"
 
@@ -76,6 +77,8 @@ export interface Options {
   readonly attributes: Readonly<Record<string, string>>
   readonly forwards: boolean
 }
+
+type Components = Effect.Success<ReturnType<typeof assemble>>
 
 /** What a node gets from the code that hosts it. */
 export interface Host {
@@ -181,7 +184,7 @@ const stepOf = Effect.map(
 const explanationOf =
   (
     { alarms, clock, current }: NodeContext,
-    { applier, clients, dates }: Effect.Success<ReturnType<typeof assemble>>,
+    { applier, clients, dates }: Components,
     handshake: PeerHandshake,
     manager: MembershipManager | undefined
   ) =>
@@ -227,36 +230,20 @@ const exportChunk = (
     return Effect.fail(new Unreachable({ node, reason: "Refused", detail }))
   })
 
-const watchStuck = (
-  { alarms, current, hosted, record, tail }: NodeContext,
-  storage: Storage["Service"],
-  parts: StuckEntry.Options["parts"]
-) =>
-  StuckEntry.run({
+const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { applier, deadlines }: Components) {
+  const { current, hosted } = context
+  const files = yield* StateFiles.make(context)
+  const stuckEntries = StuckEntry.run({
+    ...context,
     stuck: hosted.machine.stuck,
-    parts,
-    alarms,
-    record,
-    storage: { read: LogReads.make({ alarms, current }, storage) },
-    tail,
+    parts: applier.parts,
+    storage: { read: LogReads.make(context, yield* Storage) },
     commit: () => current.state.commit,
     snapshot: () => current.state.snapshot.index,
     commandsIn: Deduplicate.peek
   })
-
-const monitorsOf = Effect.fnUntraced(
-  function*(
-    context: NodeContext,
-    { applier: { guard, parts }, deadlines }: Effect.Success<ReturnType<typeof assemble>>
-  ) {
-    return [
-      yield* StateFiles.make(context),
-      guard.replay?.run ?? Effect.never,
-      watchStuck(context, yield* Storage, parts),
-      deadlines.run
-    ]
-  }
-)
+  return [files, applier.guard.replay?.run ?? Effect.never, stuckEntries, deadlines.run]
+})
 
 /** Proposes commands that are known to be valid. */
 const proposeKnown = (proposals: Proposals) =>
@@ -321,7 +308,7 @@ export const make = Effect.fnUntraced(function*(options: Options, host: Host) {
     propose: (command: Uint8Array | string) => proposals.propose(command),
     proposeKnown: proposeKnown(proposals),
     read: (query: unknown, options: ReadOptions) => reads.read(query, options),
-    ...AdminActions.make(context, { ...parts, connectTo: contacts.connectTo }, connection, hosted.machine.stuck),
+    ...AdminActions.make(context, { ...parts, connectTo: contacts.connectTo }, connection),
     finalize: Finalization.make(context, parts.events, stopped),
     readSnapshot: (request: ChunkRequest) => exportChunk(options.id, parts, request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),

@@ -28,8 +28,8 @@ const withoutUndefined = (ast: SchemaAST.AST): SchemaAST.AST => {
   return first !== undefined && second?._tag === "Undefined" && third === undefined ? first : ast
 }
 
-/** Copies a schema, and replaces these of its fields. */
-export const changed = (ast: SchemaAST.AST, fields: object): SchemaAST.AST =>
+/** Copies a schema or a part of one, and replaces these of its fields. */
+export const changed = <A extends object>(ast: A, fields: object): A =>
   Object.assign(Object.create(Object.getPrototypeOf(ast)), ast, fields)
 
 /** If Effect cached a parser or a derived schema in a field, a copy would keep behaving like its original. */

@@ -13,7 +13,6 @@ import type { Index, LogPosition } from "../../../engine/data/LogPosition.ts"
 import { SnapshotCapabilities } from "../../../shared/SnapshotCapabilities.ts"
 import * as Text from "../../../shared/Text.ts"
 import * as StateMachine from "../../../StateMachine.ts"
-import { TimeCapabilities } from "../../capabilities/timeCapabilities.ts"
 import type { WorkMeter } from "../../clocks/timeBudget.ts"
 import { type ApplyPacked, type PackedCommands, unpacked } from "../../machine/packedCommands.ts"
 import { isChecked, ReplayTrace } from "../../machine/replayTrace.ts"
@@ -87,10 +86,6 @@ export interface Options {
   readonly observe?: Observer | undefined
   /** See `ReplayTrace`. */
   readonly sources?: ReplayTrace["sources"]
-  /** See `TypedMachine`. */
-  readonly readsTime?: boolean
-  readonly deferred?: ReadonlyArray<string>
-  readonly times?: TimeCapabilities
   /**
    * Whether a union drops a field of some service's initial state. If so, snapshots skip the check for lost fields.
    * With the check, an existing cluster could no longer take snapshots.
@@ -533,15 +528,12 @@ export const make = (services: HostedServices, options: Options = {}, unwanted: 
       wake: (now, agreed) => machine.wake(now, agreed)
     })
   }
-  const typed: TypedMachine = {
+  const typed: Omit<TypedMachine, "deferred" | "readsTime" | "times"> = {
     ...service,
     trace: machine.trace,
-    readsTime: options.readsTime ?? false,
     calendar: services.calendar,
     awaitsClusterTime: isTimed ? () => machine.awaitsClusterTime() : undefined,
     deadlines: machine.timedSlots.map(({ timed }) => timed),
-    deferred: options.deferred ?? [],
-    times: options.times ?? new TimeCapabilities(),
     dateObstacle: (isEarly) => machine.dateObstacle(isEarly),
     reportRollout: (index) => machine.onRolledOut?.(index),
     onRolledOut: (listener) => void (machine.onRolledOut = listener),
@@ -551,6 +543,3 @@ export const make = (services: HostedServices, options: Options = {}, unwanted: 
   }
   return { machine: service, applyPacked, readEagerly, typed, slots: machine.slots }
 }
-
-/** The `HostedMachine` of typed services. A rehearsal also reads and replaces the states in its `slots`. */
-export type Typed = ReturnType<typeof make>

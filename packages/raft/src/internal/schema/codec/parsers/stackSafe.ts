@@ -12,6 +12,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import { type Assumption, holds } from "../../../../shared/Assumptions.ts"
+import { changed } from "../../ast/decodingDefault.ts"
 import { membersOf, someLinked, structOf, tagOf } from "../../ast/schemaAst.ts"
 import { isObject } from "../../ast/shape.ts"
 import { tooDeep } from "../../values/depthLimit.ts"
@@ -82,10 +83,7 @@ const memoized = (ast: AST, parse: Parser): Parser => {
   }
 }
 
-const copy = <A extends object>(original: A, changes: object): A =>
-  Object.assign(Object.create(Object.getPrototypeOf(original)), original, changes)
-
-const withSafeType = <A extends { readonly type: AST }>(field: A): A => copy(field, { type: stackSafe(field.type) })
+const withSafeType = <A extends { readonly type: AST }>(field: A): A => changed(field, { type: stackSafe(field.type) })
 
 /** Creates the `getParser` of a `Schema.suspend`. */
 const parserOf = (ast: AST, thunk: () => AST) => (compile: (ast: AST) => Parser): Parser => {
@@ -118,9 +116,9 @@ const changesOf = (ast: AST): object => {
 
 const safeLink = (link: SchemaAST.Link): SchemaAST.Link => {
   const decode = parsesJson(link) ? parseJson : utcDecoderOf(link)
-  return copy(link, {
+  return changed(link, {
     to: stackSafe(link.to),
-    transformation: decode === undefined ? link.transformation : copy(link.transformation, { decode })
+    transformation: decode === undefined ? link.transformation : changed(link.transformation, { decode })
   })
 }
 
@@ -131,7 +129,7 @@ export const stackSafe = (ast: AST): AST => {
   const known = copies.get(ast)
   if (known !== undefined) return known
   const safe = someLinked(ast, SchemaAST.isSuspend) || hasJsonString(ast) || hasUtcString(ast)
-    ? copy(ast, { ...changesOf(ast), encoding: ast.encoding?.map(safeLink) })
+    ? changed(ast, { ...changesOf(ast), encoding: ast.encoding?.map(safeLink) })
     : ast
   copies.set(ast, safe)
   return safe
@@ -144,7 +142,7 @@ export const suspendedParsers: Assumption = {
   check: () => {
     unchangedResult = Object(Schema.String.ast).getParser()("", {})
     const { ast } = Schema.suspend(() => Schema.String)
-    const leaf = Schema.make<Schema.Codec<unknown>>(copy(ast, { getParser: parserOf(ast, ast.thunk) }))
+    const leaf = Schema.make<Schema.Codec<unknown>>(changed(ast, { getParser: parserOf(ast, ast.thunk) }))
     const decode = Schema.decodeUnknownSync(Schema.Array(leaf))
     return [0, levelsPerStep - 1].every((level) => {
       const options: Options = { level }
