@@ -68,6 +68,9 @@ const absentIn = (fields: Fields, state: Row): ReadonlyArray<string> =>
 /**
  * A snapshot may predate a top-level field that a step reads. Today's initial value stands in for it, unless a step has
  * replaced or removed the field since. A collection then counts as empty.
+ *
+ * For example, release 2 adds `bids`, and a step of release 3 counts them. A node that goes from release 1 to 3 has a
+ * snapshot without `bids`, so the step counts today's initial `bids`.
  */
 const standIn = (name: string, schema: Codec | undefined, { initial, remaining }: Context): unknown => {
   const [today] = follow([Path.field(name)], remaining) ?? []
@@ -115,6 +118,9 @@ const isConverted = (today: string, steps: Link["remaining"]): boolean =>
 /**
  * Returns whether the state has the top-level field that the step changes. If the snapshot predates that field, and the
  * step computes a part of it from stored data, today's initial value is added first.
+ *
+ * For example, release 2 adds `stats`, and a step of release 3 sets `stats.total` from `orders`. A snapshot of release 1
+ * has orders but no `stats`. Without the step, the total would keep its initial value and ignore those orders.
  */
 const supplyParent = (step: SetStep, state: Row, { hasGrid, initial, remaining }: Context): boolean => {
   const [top, ...inner] = step.parent
