@@ -18,7 +18,8 @@ type Hosted = HostedMachine & { readonly inspect?: ((node: Node) => Inspector) |
 /** Every release uses this name, so that a second copy of the package is reported whatever its version. */
 const attached = Attachment.make<Hosted>("TypedMachine")
 
-export const toStateMachine = (hosted: Hosted): StateMachine["Service"] => attached.attach({ ...hosted.machine }, hosted)
+export const toStateMachine = (hosted: Hosted): StateMachine["Service"] =>
+  attached.attach({ ...hosted.machine }, hosted)
 
 /**
  * An application may wrap a service's machine, as in `{ ...machine, apply: logged(machine.apply) }`. The spread keeps

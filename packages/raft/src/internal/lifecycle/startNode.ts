@@ -140,7 +140,10 @@ const recover = Effect.fnUntraced(function*(options: Options, host: Host, config
   return { started, bootstrap, alarms, record, watchDisk, snapshotAt, termAtStart: recovered.hardState.term, version }
 })
 
-const makeHandshake = ({ attributes }: Options, { config, current, hosted: { kinds, machine }, inbox }: NodeContext) => {
+const makeHandshake = (
+  { attributes }: Options,
+  { config, current, hosted: { kinds, machine }, inbox }: NodeContext
+) => {
   const format = config.maxLogFormat ?? defaults.maxLogFormat
   return new PeerHandshake(current, inbox.wake, attributes, format, machine.abilities ?? [], kinds)
 }

@@ -119,8 +119,8 @@ const isConverted = (today: string, steps: Link["remaining"]): boolean =>
  * Returns whether the state has the top-level field that the step changes. If the snapshot predates that field, and the
  * step computes a part of it from stored data, today's initial value is added first.
  *
- * For example, release 2 adds `stats`, and a step of release 3 sets `stats.total` from `orders`. A snapshot of release 1
- * has orders but no `stats`. Without the step, the total would keep its initial value and ignore those orders.
+ * For example, release 2 adds `stats`, and a step of release 3 sets `stats.total` from `orders`. A snapshot of release
+ * 1 has orders but no `stats`. Without the step, the total would keep its initial value and ignore those orders.
  */
 const supplyParent = (step: SetStep, state: Row, { hasGrid, initial, remaining }: Context): boolean => {
   const [top, ...inner] = step.parent

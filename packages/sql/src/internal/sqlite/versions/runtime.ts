@@ -14,7 +14,9 @@ const { bun, deno, node } = process.versions
 
 export const runtime: Runtime = { sqlite: version, name: bun ? `Bun ${bun}` : deno ? `Deno ${deno}` : `Node ${node}` }
 
-/** Why this runtime cannot examine statements, as a replica, an import and the console's writes do. Undefined if it can. */
+/**
+ * Why this runtime cannot examine statements, as a replica, an import and the console's writes do. Undefined if it can.
+ */
 export const whyUnsupported = (): string | undefined =>
   "setAuthorizer" in DatabaseSync.prototype
     ? undefined
