@@ -15,7 +15,7 @@ import * as Attachment from "../primitives/attachment.ts"
 /** Only a node with typed services has `inspect`, so other nodes do not load the inspector's code. */
 type Hosted = HostedMachine & { readonly inspect?: ((node: Node) => Inspector) | undefined }
 
-/** Every release uses this name, so that a second copy of the package is reported whatever its version. */
+/** Earlier releases use this name too, so the machine of an older copy of the package is also rejected. */
 const attached = Attachment.make<Hosted>("TypedMachine")
 
 export const toStateMachine = (hosted: Hosted): StateMachine["Service"] =>
@@ -27,8 +27,9 @@ export const toStateMachine = (hosted: Hosted): StateMachine["Service"] =>
  */
 export const fromStateMachine = (machine: StateMachine["Service"]): Hosted => {
   const hosted = attached.find(machine)
-  const applyPacked = machine.apply === hosted?.machine.apply ? hosted.applyPacked : undefined
-  const readEagerly = machine.read === hosted?.machine.read ? hosted.readEagerly : undefined
+  if (hosted === undefined) return { machine }
+  const applyPacked = machine.apply === hosted.machine.apply ? hosted.applyPacked : undefined
+  const readEagerly = machine.read === hosted.machine.read ? hosted.readEagerly : undefined
   return { ...hosted, machine, applyPacked, readEagerly }
 }
 

@@ -235,7 +235,7 @@ const exportChunk = (
 
 const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, { applier, deadlines }: Components) {
   const { current, hosted } = context
-  const files = yield* StateFiles.make(context)
+  const files = StateFiles.make(context, hosted.machine.files)
   const stuckEntries = StuckEntry.run({
     ...context,
     stuck: hosted.machine.stuck,

@@ -6,7 +6,7 @@ import type { State } from "../../engine/data/State.ts"
 import * as Describe from "../../engine/Describe.ts"
 import type { Fatal } from "../../RaftError.ts"
 import type { MembershipManager } from "../../shared/MembershipManager.ts"
-import { StateMachine } from "../../StateMachine.ts"
+import type { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import type { Contacts } from "../driver/peers/contacts.ts"
 import type { EventHistory } from "./history/eventHistory.ts"
@@ -34,6 +34,7 @@ export interface Options extends Omit<Metrics.Options, "status" | "watch"> {
   readonly events: EventHistory
   readonly history: LeaderHistory
   readonly queryTime: { readonly onIteration: (after: State) => void }
+  readonly hosted: { readonly machine: StateMachine["Service"] }
   readonly contacts: Contacts
   readonly manager: MembershipManager | undefined
 }
@@ -48,9 +49,9 @@ const logHealthChange = ({ isResolved, message }: LocalHealth.HealthChange) =>
   isResolved ? Effect.logInfo(message) : Effect.logWarning(message)
 
 /** Returns a getter for the storage-related status fields. */
-const storageReport = Effect.fnUntraced(function*({ clock, current }: Options) {
+const storageReport = Effect.fnUntraced(function*({ clock, current, hosted }: Options) {
   const storage = yield* Storage
-  const processInfo = ProcessInfo.make(storage, () => clock.now(), (yield* StateMachine).files?.size)
+  const processInfo = ProcessInfo.make(storage, () => clock.now(), hosted.machine.files?.size)
   return () => ({ ...processInfo(), ...RecoveryStart.of(storage, current.state) })
 })
 

@@ -57,7 +57,6 @@ const run = Effect.fnUntraced(
       ...fromStateMachine(machine),
       sessionTable: new SessionTable(),
       forwarding: noForwarding,
-      feed: undefined,
       queryTime: { advance: () => {}, now: 0, setDue: () => {} },
       clock: new EngineClock(yield* Clock.Clock),
       context: Context.empty()

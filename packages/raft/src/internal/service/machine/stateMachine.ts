@@ -397,7 +397,7 @@ class Machine {
       const outcome = rules.outcomeOf(this.run(route, command[1], position, commands.nowOf(offset)))
       return this.store(outcome, route, position.index)
     } catch (defect) {
-      return this.replyTo(defect, name, position.index, textOf(offset))
+      return this.replyTo(defect, name, position.index, () => textOf(offset))
     } finally {
       if (route?.isChecked !== false) this.trace.activity++
     }
@@ -420,14 +420,14 @@ class Machine {
   }
 
   /** Exhaustion depends on the machine, so it stops the node instead of failing the command. */
-  private replyTo(defect: unknown, name: string, index: Index, command: string): unknown {
+  private replyTo(defect: unknown, name: string, index: Index, text: () => string): unknown {
     if (isExhaustion(defect)) {
       const message = `${this.label(name)} in entry ${index} ran out of stack or memory: ${messageOf(defect)}`
       throw new Error(message, { cause: defect })
     }
     const detail = whyUnsupported(defect)
     if (detail === undefined) return new StateMachine.CommandFailed({ command: this.label(name), defect })
-    return new StateMachine.CommandUnsupported({ detail: `${serviceIn(command) ?? this.id}: ${detail}` })
+    return new StateMachine.CommandUnsupported({ detail: `${serviceIn(text()) ?? this.id}: ${detail}` })
   }
 
   /** Returns the state to keep. Throws if the new state is rejected. */

@@ -28,7 +28,6 @@ const make = Effect.clockWith((clock) =>
       machine,
       sessionTable: new SessionTable(),
       forwarding: noForwarding,
-      feed: undefined,
       queryTime: { advance: () => {}, now: 0, setDue: () => {} },
       clock: new EngineClock(clock),
       context: Context.empty()
