@@ -83,9 +83,9 @@ export const join = (view: View, self: Self): Replace | JoinStage => {
  * The responding members that list themselves become the voters, if they are exactly the list of a responding member.
  * A silent member is then removed, if no responding member lists it.
  *
- * For example, the voters a to e restart in turn with the list a, b, c. After e's restart, a to d list themselves. That
- * is nobody's list, so nothing changes. After d's restart, a, b and c remain, and become the only voters. Once all have
- * the new list, d and e are removed when they stop.
+ * For example, the voters a to e restart in turn with the list a, b, c. After e's restart, a to d list themselves. No
+ * member has that list, so nothing changes. After d's restart, a, b and c remain, and become the only voters. Once all
+ * have the new list, d and e are removed when they stop.
  */
 export const resize = (view: View): Replace | undefined => {
   const { membership: { members, voters }, responding } = view

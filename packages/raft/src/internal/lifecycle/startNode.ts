@@ -255,8 +255,9 @@ const proposeKnown = (proposals: Proposals) =>
       proposals.submit(command, true, resume, applied)
   })
 
-export const make = Effect.fnUntraced(function*(options: Options, host: Host) {
-  const { hosted, location, manager, peers } = host
+/** Recovers the node's state, and creates what all of its components share. */
+const prepare = Effect.fnUntraced(function*(options: Options, host: Host) {
+  const [{ forwards }, { hosted }] = [options, host]
   const config = configFor(hosted, yield* RaftConfig)
   const clock = new EngineClock(yield* Clock.Clock)
   const recovered = yield* recover(options, host, config, clock)
@@ -267,9 +268,13 @@ export const make = Effect.fnUntraced(function*(options: Options, host: Host) {
   const tail = new LogCache(config.maxTailBytes)
   const activity = new Counters(snapshotAt)
   const spans = yield* NodeSpans.make(CallSpans.attributesOf(options))
-  const { bootstrap: { members: fallbacks } = { members: [] }, cluster, forwards } = options
   const context: NodeContext = { ...kept, hosted, spans, activity, config, clock, current, inbox, tail, forwards }
+  return { bootstrap, context, first, state, watchDisk }
+})
 
+export const make = Effect.fnUntraced(function*(options: Options, host: Host) {
+  const { bootstrap, context, first, state, watchDisk } = yield* prepare(options, host)
+  const { clock, config, current, inbox, record } = context
   // A fatal error leaves the outer scope open. The network has its own scope, so that the node can still disconnect.
   const networkScope = yield* Scope.fork(yield* Effect.scope)
   const { maxDiskStall, shutdownTimeout = defaults.shutdownTimeout } = config
@@ -278,12 +283,12 @@ export const make = Effect.fnUntraced(function*(options: Options, host: Host) {
   yield* Scope.provide(pollPeers(connection, handshake), networkScope)
   const problem = validateInitialMembers(state, bootstrap, connection)
   if (problem !== undefined) return yield* Effect.fail(new MembershipError({ reason: "Invalid", detail: problem }))
-  yield* StartLog.write(state, location)
+  yield* StartLog.write(state, host.location)
   const parts = yield* Scope.provide(assemble(context, handshake, connection), networkScope)
   const { applier, commands, feed, operations, proposals, reads, writer } = parts
-  const contacts = makeContacts(connection, current, peers, fallbacks)
-  const publishing = { ...context, ...parts, cluster, connection, contacts, handshake, manager }
-  const publisher = yield* StatusPublisher.make(publishing)
+  const contacts = makeContacts(connection, current, host.peers, options.bootstrap?.members ?? [])
+  const publishing = { ...context, ...parts, cluster: options.cluster, connection, contacts, handshake }
+  const publisher = yield* StatusPublisher.make({ ...publishing, manager: host.manager })
   yield* FirstService.remember(context, handshake, parts.clients.applied)
   yield* Finalization.report(context, publisher.changes)
   const warnIfPaused = ProcessPauses.warnIfPaused({ current, hasBlockedLoopSince: applier.hasBlockedLoopSince })
@@ -300,7 +305,7 @@ export const make = Effect.fnUntraced(function*(options: Options, host: Host) {
     yield* Scope.close(networkScope, Exit.void)
   })
   const unlessHung = HungWrite.make(writer, clock, [shutdownTimeout, maxDiskStall])
-  const [writeLog, writeRecord] = [unlessHung.task(writer.run), unlessHung.task(kept.record.run)]
+  const [writeLog, writeRecord] = [unlessHung.task(writer.run), unlessHung.task(record.run)]
   const tasks = [loop, writeLog, applier.run, writeRecord, watchDisk, ...yield* monitorsOf(context, parts)]
   const stopped = yield* Supervisor.supervise(options.id, tasks, onStop)
   // These finalizers run in reverse order, before the fibers above are interrupted.
@@ -315,7 +320,7 @@ export const make = Effect.fnUntraced(function*(options: Options, host: Host) {
     finalize: Finalization.make(context, parts.events, stopped),
     readSnapshot: (request: ChunkRequest) => exportChunk(options.id, parts, request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),
-    explain: explanationOf(context, parts, handshake, manager),
+    explain: explanationOf(context, parts, handshake, host.manager),
     outcomeOf: (position: LogPosition) => Effect.sync(() => Engine.outcomeOf(current.state, position)),
     status: publisher.status,
     leaders: Effect.sync(() => parts.history.all),
