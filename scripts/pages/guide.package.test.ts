@@ -11,7 +11,7 @@ import { promisify } from "node:util"
 import { bundlePrograms } from "../../test/fixtures/bundle.ts"
 import { withoutRoutine } from "../../test/fixtures/printed.ts"
 import { isServer, runServer } from "../../test/guide/servers.ts"
-import { environment, isSuite, withFreePorts } from "../../test/guide/snippets.ts"
+import { environment, isSuite, projectFileOf, withFreePorts } from "../../test/guide/snippets.ts"
 import { linkStableDrizzle } from "../packaging/packages.ts"
 
 const root = new URL("../../", import.meta.url)
@@ -20,9 +20,10 @@ const work = new URL("results/guide/", root)
 
 const run = promisify(execFile)
 
-/** The TypeScript examples of a page, in order. */
+/** The whole programs of a page, in order. `test/install/start.package.test.ts` runs the files of the first service. */
 const programsOf = (page: string): ReadonlyArray<string> =>
   [...readFileSync(new URL(page, root), "utf8").matchAll(/^```ts\n(.*?)^```$/gms)].map((match) => match[1] ?? "")
+    .filter((block) => projectFileOf(block) === undefined)
 
 const expected = (program: string): string =>
   [...program.matchAll(/^\/\/ prints: (.*)$/gm)].map((match) => `${match[1]}\n`).join("")

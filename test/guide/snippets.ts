@@ -12,6 +12,9 @@ export const environment = Object.fromEntries(
 /** Whether Vitest must run the program. */
 export const isSuite = (program: string): boolean => /^(?:\w+Test\.suite|it\.\w+)\(/m.test(program)
 
+/** The path that a block names in its first line, if it is one file of a project instead of a whole program. */
+export const projectFileOf = (block: string): string | undefined => /^\/\/ (src\/\S+\.ts)\n/.exec(block)?.[1]
+
 /** Assigns free ports, because another test may run the same program. */
 export const withFreePorts = Effect.fnUntraced(function*(program: string) {
   const local = /127\.0\.0\.1:\d+/g

@@ -7,6 +7,7 @@ import { execFileSync } from "node:child_process"
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { basename, join } from "node:path"
+import { projectFileOf } from "../guide/snippets.ts"
 import { foldersIn, install } from "./Packages.ts"
 import { pack, root } from "./Release.ts"
 
@@ -44,6 +45,7 @@ try {
   for (const page of globSync("docs/guide/*.md", { cwd: checkout })) {
     const programs = readFileSync(join(checkout, page), "utf8").matchAll(/^```ts\n(.*?)^```$/gms)
     for (const [index, [, program = ""]] of [...programs].entries()) {
+      if (projectFileOf(program) !== undefined) continue
       writeFileSync(join(release, "guide", `${basename(page, ".md")}-${index + 1}.ts`), program)
     }
   }

@@ -1,0 +1,81 @@
+/** Follows `docs/guide/start.md` from top to bottom, on the installed tarballs and on free ports. */
+import { assert, it } from "@effect/vitest"
+import { Console, Effect } from "effect"
+import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs"
+import { dirname, join } from "node:path"
+import { busyMachine } from "../fixtures/busyMachine.ts"
+import { author } from "../fixtures/git.ts"
+import { projectFileOf, withFreePorts } from "../guide/snippets.ts"
+import * as Terminal from "../guide/Terminal.ts"
+import { root, typeErrorsIn } from "../released/Release.ts"
+import * as Application from "../stacks/Application.ts"
+import * as Installation from "./Installation.ts"
+
+const variables = {
+  ...author,
+  // `npx` must find each program in the installation.
+  npm_config_offline: "true",
+  RAFT_ELECTION_TIMEOUT: `${busyMachine.electionTimeout} ms`,
+  RAFT_MAX_DISK_STALL: `${busyMachine.maxDiskStall} ms`,
+  RAFT_REQUEST_TIMEOUT: `${busyMachine.requestTimeout} ms`
+}
+
+const compilerOptions = {
+  strict: true,
+  module: "NodeNext",
+  target: "ES2024",
+  types: ["node"],
+  skipLibCheck: true,
+  allowImportingTsExtensions: true,
+  noEmit: true
+}
+
+/** The shared installation has already built the tarballs, and installed them with the other packages. */
+const isInstallation = (command: string): boolean => /^(npx -y pnpm@12 .* packages$|npm install )/.test(command)
+
+const registryPackagesOf = (command: string): ReadonlyArray<string> =>
+  /^npm install (.*)/.exec(command)?.[1]?.split(" ").filter((word) => !/^[-/]/.test(word)) ?? []
+
+const applyDiff = (file: string, diff: string): void => {
+  const without = (sign: string) =>
+    diff.split("\n").filter((line) => !line.startsWith(sign)).map((line) => line.slice(1)).join("\n")
+  const text = readFileSync(file, "utf8")
+  assert.include(text, without("+"))
+  writeFileSync(file, text.replace(without("+"), without("-")))
+}
+
+it.live("the first service is tested, runs on three nodes and is upgraded, as the guide describes", () =>
+  Effect.gen(function*() {
+    const directory = yield* Installation.application
+    const project = join(directory, "shop")
+    const { env } = Application.optionsOf(directory, variables)
+    const terminal = yield* Terminal.make({ cwd: directory, env: { ...env, RAFT_TCP_LISTEN: undefined } })
+    const page = yield* withFreePorts(readFileSync(join(root, "docs/guide/start.md"), "utf8"))
+    // Vitest shows the commands' output and the nodes' logs only if the test fails.
+    yield* Effect.addFinalizer(() =>
+      Effect.forEach(globSync(join(project, "*.log")), (log) => Console.log(`${log}\n${readFileSync(log, "utf8")}`))
+    )
+    let output = ""
+
+    const type = Effect.fnUntraced(function*(command: string) {
+      for (const name of registryPackagesOf(command)) {
+        assert.isTrue(existsSync(join(dirname(directory), "node_modules", name)), `${name} is not installed`)
+      }
+      if (isInstallation(command)) return
+      output = yield* terminal.run(command)
+      yield* Console.log(`$ ${command}\n${output}`)
+      const [, expected] = / # (.*)/.exec(command) ?? []
+      if (expected !== undefined) assert.match(output, new RegExp(`(^|\\s)${expected}\\b`), command)
+    })
+
+    for (const [, language, block = ""] of page.matchAll(/^```(\w*)\n(.*?)\n```$/gms)) {
+      if (language === "sh") yield* Effect.forEach(block.split("\n"), type)
+      else if (language === "text") assert.include(output, block)
+      else if (language === "diff") applyDiff(join(project, "src/Shop.ts"), block)
+      else Application.write(project, { [projectFileOf(block) ?? assert.fail(`no file name in ${block}`)]: block })
+    }
+
+    assert.isTrue(existsSync(join(project, "v1.backup")))
+    Application.write(project, { "tsconfig.json": JSON.stringify({ compilerOptions, include: ["src"] }) })
+    assert.strictEqual(typeErrorsIn(project), "")
+  }))
