@@ -46,7 +46,7 @@ import { type ReadOptions } from "../driver/requests/reads.ts"
 import { isUntrustedFor } from "../driver/snapshots/withheldSnapshots.ts"
 import * as StuckEntry from "../driver/stuckEntry.ts"
 import * as Timer from "../driver/timer.ts"
-import type { ChunkRequest, SnapshotExport } from "../machine/snapshotExport.ts"
+import type { ChunkRequest } from "../machine/snapshotExport.ts"
 import { Counters } from "../observability/metrics/counters.ts"
 import * as Diagnostics from "../observability/status/diagnostics.ts"
 import * as StartLog from "../observability/status/startLog.ts"
@@ -58,7 +58,7 @@ import * as ProcessPauses from "../observability/warnings/processPauses.ts"
 import * as UniqueIds from "../primitives/uniqueIds.ts"
 import { withGuardedLoggers } from "../reporting/safeLoggers.ts"
 import * as AdminActions from "./adminActions.ts"
-import { assemble } from "./driverWiring.ts"
+import { assemble, type Components } from "./driverWiring.ts"
 import * as Finalization from "./finalization.ts"
 import * as FirstService from "./firstService.ts"
 import { shutDownOnClose } from "./gracefulShutdown.ts"
@@ -77,8 +77,6 @@ export interface Options {
   readonly attributes: Readonly<Record<string, string>>
   readonly forwards: boolean
 }
-
-type Components = Effect.Success<ReturnType<typeof assemble>>
 
 /** What a node gets from the code that hosts it. */
 export interface Host {
@@ -222,11 +220,7 @@ const explanationOf =
     })
 
 /** Reads a chunk of the snapshot for a backup, unless the snapshot may contain a diverged state. */
-const exportChunk = (
-  node: string,
-  { applier, exporter }: Pick<Loop.Options, "applier"> & { readonly exporter: SnapshotExport },
-  request: ChunkRequest
-) =>
+const exportChunk = (node: string, { applier, exporter }: Components, request: ChunkRequest) =>
   Effect.suspend(() => {
     if (applier.guard.snapshotTrust === "Trusted") return exporter.read(request)
     const detail = "its state may have diverged, so it exports no snapshot; run `effect-raft alarms` for details"

@@ -269,11 +269,6 @@ class Machine {
     return isAlone ? undefined : ids
   }
 
-  /** See `TypedMachine`. */
-  awaitsClusterTime(): boolean {
-    return this.timedSlots.some(({ timed }) => timed.awaitsClusterTime)
-  }
-
   /** Captures the current state. The stream encodes it lazily, and yields to other fibers after each chunk. */
   snapshot(meter?: WorkMeter): Stream.Stream<Uint8Array> {
     const [{ snapshots }, states] = [this, this.capture()]
@@ -532,7 +527,7 @@ export const make = (services: HostedServices, options: Options = {}, unwanted: 
     ...service,
     trace: machine.trace,
     calendar: services.calendar,
-    awaitsClusterTime: isTimed ? () => machine.awaitsClusterTime() : undefined,
+    awaitsClusterTime: isTimed ? () => machine.timedSlots.some(({ timed }) => timed.awaitsClusterTime) : undefined,
     deadlines: machine.timedSlots.map(({ timed }) => timed),
     dateObstacle: (isEarly) => machine.dateObstacle(isEarly),
     reportRollout: (index) => machine.onRolledOut?.(index),
