@@ -1,22 +1,12 @@
 /** The documentation site: the pages in `docs`, with local search. */
-import { readFileSync } from "node:fs"
 import { posix } from "node:path"
 import { fileURLToPath } from "node:url"
-import { type DefaultTheme, defineConfig, type MarkdownRenderer } from "vitepress"
+import { defineConfig, type MarkdownRenderer } from "vitepress"
 import { apiSidebar } from "../apiNavigation.ts"
+import { guideSidebar } from "../guideNavigation.ts"
 import { baseOf, pageOf, targetOf } from "../links.ts"
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
-
-/** The guide's sidebar mirrors its README: each `##` heading is a section, and each list item is a page. */
-const guideSidebar = (): Array<DefaultTheme.SidebarItem> =>
-  readFileSync(pathOf("../../docs/guide/README.md"), "utf8").split(/^## /m).slice(1).map((section) => ({
-    text: section.slice(0, section.indexOf("\n")),
-    items: [...section.matchAll(/^- \[(.+?)\]\((\..+?)\.md\)/gm)].map(([, text = "", page = ""]) => ({
-      text,
-      link: new URL(page, "file:///guide/").pathname
-    }))
-  }))
 
 /** Points links at the pages that show their files, and images at the files themselves. */
 const rewriteLinks = (markdown: MarkdownRenderer): void => {
@@ -80,6 +70,6 @@ export default defineConfig({
       { text: "Evidence", link: "/evidence" },
       { text: "Changelog", link: "/changelog" }
     ],
-    sidebar: { "/guide/": [{ text: "Installation", link: "/guide/" }, ...guideSidebar()], "/api/": apiSidebar() }
+    sidebar: { "/guide/": [{ text: "Guide", link: "/guide/" }, ...guideSidebar()], "/api/": apiSidebar() }
   }
 })
