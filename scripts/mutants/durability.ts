@@ -210,7 +210,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "yield* verify",
     replace: "void verify",
     removes: "verifies a backup before renaming it",
-    test: "packages/storage/test/Backup.system.test.ts"
+    test: "packages/storage/test/shared/CheckedBackup.test.ts"
   },
   {
     name: "copied-snapshot-is-replaced",
@@ -225,14 +225,16 @@ export const durability: ReadonlyArray<Row> = [
     file: "storage/backupReader.ts",
     find: "if (!Checksum.matches(measured, description))",
     replace: "if (measured.checksum < 0)",
-    removes: "verifies the checksum of a backup"
+    removes: "verifies the checksum of a backup",
+    test: "packages/storage/test/shared/CheckedBackup.test.ts"
   },
   {
     name: "frame-checksum-is-not-compared",
     file: "transport/Frame.ts",
     find: "Checksum.crc32(bytes, 0, start, end) !== u32At(bytes, offset + 8)",
     replace: "end < start",
-    removes: "verifies the checksum of a frame"
+    removes: "verifies the checksum of a frame",
+    test: "packages/transport/test/internal/wire/messageCodec.fuzz.system.test.ts"
   },
   {
     name: "record-that-is-being-written-is-corruption",
