@@ -11,7 +11,10 @@ export interface Item {
 const read = (page: string): string => readFileSync(new URL(`../docs/guide/${page}.md`, import.meta.url), "utf8")
 
 const pagesIn = (text: string): Array<Item> =>
-  [...text.matchAll(/^- \[(.+?)\]\(\.\.\/(.+?)\.md\)/gm)].map(([, text = "", page]) => ({ text, link: `/guide/${page}` }))
+  [...text.matchAll(/^- \[(.+?)\]\(\.\.\/(.+?)\.md\)/gm)].map(([, text = "", page]) => ({
+    text,
+    link: `/guide/${page}`
+  }))
 
 /** Each `##` heading of a part's page starts a group. */
 const itemsOf = (part: string): Array<Item> => {
