@@ -4,15 +4,22 @@
  * statically. The published executable contains both packages, but a program that imports the CLI's modules may lack
  * them.
  */
+import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import { type Failure, nothingChanged } from "./terminal/failure.ts"
 
-/** Runs a dynamic import, such as `() => import("@effect-raft/sql/SqlFile")`. */
-export const load = <Module>(importModule: () => Promise<Module>, name = "sql"): Effect.Effect<Module, Failure> =>
+export class NotLoaded extends Data.TaggedError("NotLoaded")<{ readonly message: string }> {}
+
+/** Runs a dynamic import, such as `() => import("@effect-raft/sql/SqlFile")`, for a check that a command can omit. */
+export const tryLoad = <Module>(importModule: () => Promise<Module>, name = "sql"): Effect.Effect<Module, NotLoaded> =>
   Effect.tryPromise({
     try: importModule,
     catch: (cause) => {
       const [firstLine] = String(cause instanceof Error ? cause.message : cause).split("\n")
-      return nothingChanged(`this command requires @effect-raft/${name} to be installed: ${firstLine}`)
+      return new NotLoaded({ message: `@effect-raft/${name} could not be loaded: ${firstLine}` })
     }
   })
+
+/** Loads a module that the command needs before it changes anything. */
+export const load = <Module>(importModule: () => Promise<Module>, name?: string): Effect.Effect<Module, Failure> =>
+  Effect.mapError(tryLoad(importModule, name), ({ message }) => nothingChanged(message))

@@ -14,6 +14,7 @@ import * as PollNodes from "../connection/pollNodes.ts"
 import { judge, type MemberHash, scanTimeout, seeAlarms } from "../console/compare.ts"
 import * as DataMembers from "../console/dataMembers.ts"
 import { sqlPart } from "../diagnostics/recoveryReach.ts"
+import { tryLoad } from "../load.ts"
 
 export type Comparison =
   /** No comparison is needed. For example, only one member has the database, or the user passed `--skip-compare`. */
@@ -54,7 +55,7 @@ const ofError = (error: SqlOperator.Failure): Comparison =>
 
 const compare = Effect.fnUntraced(
   function*({ operator }: Cluster, ids: readonly [string, ...Array<string>], stuck: ReadonlyArray<string>) {
-    const { hashAt, hashRows } = yield* DataMembers.loadSqlOperator
+    const { hashAt, hashRows } = yield* tryLoad(() => import("@effect-raft/sql/SqlOperator"))
     const [elapsed, index] = yield* Effect.timed(Effect.timeout(hashRows(operator, ids), scanTimeout))
     const duration = 2 * Duration.toMillis(elapsed) + catchUpMillis
     const errors: Array<SqlOperator.Failure> = []
@@ -96,7 +97,7 @@ export const run = Effect.fnUntraced(function*(cluster: Cluster): Effect.fn.Retu
   if (first === undefined || others.length === 0) return unsupported("members run an older version")
   return yield* Effect.catch(compare(cluster, [first, ...others], stuck), (error) => {
     if (error._tag === "TimeoutError") return Effect.succeed(failed(`the scan took over ${scanTimeout}`))
-    return Effect.succeed(error._tag === "Failure" ? failed("@effect-raft/sql is not installed") : ofError(error))
+    return Effect.succeed(error._tag === "NotLoaded" ? failed(error.message) : ofError(error))
   })
 })
 

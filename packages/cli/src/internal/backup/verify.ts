@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { tmpdir } from "node:os"
 import * as Paths from "../flags/paths.ts"
-import { load } from "../load.ts"
+import { tryLoad } from "../load.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
@@ -57,9 +57,8 @@ export const checkDatabase = (
   Effect.gen(function*(): Effect.fn.Return<Verdict, Error> {
     // The snapshot may have no SQL database, or use a newer format. In both cases only its checksum is verified.
     if (!(yield* Effect.catchDefect(hasDatabase(backup), () => Effect.succeed(false)))) return { database: "none" }
-    const module = yield* Effect.option(load(() => import("@effect-raft/sql/Verification")))
-    if (module._tag === "None") return yield* unchecked("@effect-raft/sql is not installed alongside the CLI")
-    const problem = (yield* module.value.checkSnapshot(backup.bytes, directory, { isStateChecked }))?.problem
+    const { checkSnapshot } = yield* tryLoad(() => import("@effect-raft/sql/Verification"))
+    const problem = (yield* checkSnapshot(backup.bytes, directory, { isStateChecked }))?.problem
     return problem === undefined ? { database: "intact" } : { database: "corrupt", reason: problem }
   }).pipe(Effect.catch(({ message }) => unchecked(message)))
 

@@ -3,7 +3,7 @@ import * as SqliteHeader from "effect-raft/shared/SqliteHeader"
 import * as Effect from "effect/Effect"
 import type { Stdio } from "effect/Stdio"
 import { closeSync, existsSync, openSync, readSync } from "node:fs"
-import { load } from "../load.ts"
+import { tryLoad } from "../load.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Progress from "../terminal/progress.ts"
 
@@ -26,8 +26,7 @@ export interface Examined {
 export const examine = (path: string, disk: number | undefined): Effect.Effect<Examined, never, Stdio> => {
   const other = (state: Examined["state"], detail: string) => Effect.succeed({ path, state, detail, isReplica: false })
   if (!existsSync(path)) return other("missing", "there is no such file")
-  return load(() => import("@effect-raft/sql/Verification")).pipe(
-    Effect.mapError(() => new Error("@effect-raft/sql is not installed alongside the CLI")),
+  return tryLoad(() => import("@effect-raft/sql/Verification")).pipe(
     Effect.flatMap(({ checkFile }) =>
       Progress.during(checkFile(path), Effect.succeed(`checking the database ${path}`))
     ),
