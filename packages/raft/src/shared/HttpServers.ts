@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Fiber } from "effect/Fiber"
+import { builtinModule } from "../internal/primitives/builtinModule.ts"
 import * as PackageCopies from "./PackageCopies.ts"
 import * as ShutdownTimeouts from "./ShutdownTimeouts.ts"
 
@@ -37,7 +38,9 @@ interface RequestStart {
 
 type Channels = Record<"subscribe" | "unsubscribe", (name: string, listener: (event: RequestStart) => void) => void>
 
-declare const process: { readonly getBuiltinModule?: (name: "node:diagnostics_channel") => Channels | undefined }
+declare const process: object
+
+const channels = () => builtinModule<Channels>("node:diagnostics_channel")
 
 const channel = "http.server.request.start"
 
@@ -114,12 +117,12 @@ export class HttpServers {
   /** Watches the requests until each caller has called `unwatch`. */
   watch(): void {
     if (++this.watchers > 1) return
-    process.getBuiltinModule?.("node:diagnostics_channel")?.subscribe(channel, this.onRequest)
+    channels()?.subscribe(channel, this.onRequest)
   }
 
   unwatch(): void {
     if (--this.watchers > 0) return
-    process.getBuiltinModule?.("node:diagnostics_channel")?.unsubscribe(channel, this.onRequest)
+    channels()?.unsubscribe(channel, this.onRequest)
   }
 
   /** Refuses new connections. */

@@ -17,6 +17,7 @@ import * as ClosedPipes from "../../shared/ClosedPipes.ts"
 import * as HttpServers from "../../shared/HttpServers.ts"
 import * as PackageCopies from "../../shared/PackageCopies.ts"
 import * as ExitCodes from "../lifecycle/exitCodes.ts"
+import { builtinModule } from "../primitives/builtinModule.ts"
 import * as SignalObserver from "./signalObserver.ts"
 
 interface Process extends SignalObserver.Emitter {
@@ -25,16 +26,12 @@ interface Process extends SignalObserver.Emitter {
   readonly exit: (code: number) => void
   readonly kill: (pid: number, signal: string) => unknown
   readonly emit: (event: string, signal: string) => boolean
-  readonly getBuiltinModule?: (name: string) => unknown
 }
 
 declare const process: Process | undefined
 
-/** Returns an export of a built-in Node module, if available. */
-const builtin = (host: Process, module: string, field: string): unknown => {
-  const found = host.getBuiltinModule?.(`node:${module}`)
-  return typeof found === "object" && found !== null ? Reflect.get(found, field) : undefined
-}
+const isWorkerThread = (): boolean =>
+  builtinModule<{ readonly isMainThread: boolean }>("node:worker_threads")?.isMainThread === false
 
 /** Handles SIGHUP as SIGTERM, or falls back to the default action if SIGTERM has no listener. */
 const onSighup = (): void => {
@@ -86,7 +83,7 @@ export const end = (fatal: Fatal): Effect.Effect<void> =>
     if (fatal.reason === "Stopped" || typeof process === "undefined") return Effect.void
     const host = process
     // Use SIGKILL in a worker thread, where `exit` would end only that thread.
-    return builtin(host, "worker_threads", "isMainThread") === false
+    return isWorkerThread()
       ? Effect.delay(Effect.sync(() => void host.kill(host.pid, "SIGKILL")), logFlushDelay)
       : Effect.sync(() => host.exit(ExitCodes.ofFatal(fatal)))
   })

@@ -281,8 +281,9 @@ export const make = Effect.fnUntraced(function*(options: Options, host: Host) {
   const parts = yield* Scope.provide(assemble(context, handshake, connection), networkScope)
   const { applier, commands, feed, operations, proposals, reads, writer } = parts
   const contacts = makeContacts(connection, current, host.peers, options.bootstrap?.members ?? [])
-  const publishing = { ...context, ...parts, cluster: options.cluster, connection, contacts, handshake }
-  const publisher = yield* StatusPublisher.make({ ...publishing, manager: host.manager })
+  const [{ cluster }, { manager }] = [options, host]
+  const publishing = { ...context, ...parts, cluster, connection, contacts, handshake, manager }
+  const publisher = yield* StatusPublisher.make(publishing)
   yield* FirstService.remember(context, handshake, parts.clients.applied)
   yield* Finalization.report(context, publisher.changes)
   const warnIfPaused = ProcessPauses.warnIfPaused({ current, hasBlockedLoopSince: applier.hasBlockedLoopSince })
@@ -314,7 +315,7 @@ export const make = Effect.fnUntraced(function*(options: Options, host: Host) {
     finalize: Finalization.make(context, parts.events, stopped),
     readSnapshot: (request: ChunkRequest) => exportChunk(options.id, parts, request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),
-    explain: explanationOf(context, parts, handshake, host.manager),
+    explain: explanationOf(context, parts, handshake, manager),
     outcomeOf: (position: LogPosition) => Effect.sync(() => Engine.outcomeOf(current.state, position)),
     status: publisher.status,
     leaders: Effect.sync(() => parts.history.all),
