@@ -90,8 +90,9 @@ it.live("the WAL of a large transaction is truncated only after its commit", () 
     const file = join(yield* temporaryDirectory, "app.db")
     const sql = yield* startMember({ file })
     const walBytes = () => statSync(`${file}-wal`).size
-    yield* sql`CREATE TABLE t (b)`
     yield* sql.withTransaction(Effect.gen(function*() {
+      // No write may precede the transaction: its sample would roll the transaction back, and so allow a truncation.
+      yield* sql`CREATE TABLE t (b)`
       while (walBytes() <= maxWalBytes) yield* sql`INSERT INTO t VALUES (zeroblob(4000000))`
       // The member checks its files once per second.
       yield* Effect.sleep(1500)
