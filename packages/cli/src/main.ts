@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 /** The entry point of the `effect-raft` executable. */
+import * as GarbageCollector from "@effect-raft/storage/shared/GarbageCollector"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import * as Effect from "effect/Effect"
@@ -16,10 +17,18 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   if (process.exitCode === undefined || process.exitCode === 0) process.exitCode = 1
 })
 
+/** A rehearsal imports the application's modules, which may end the process, or keep it alive with their timers. */
+const isRehearsal = process.argv[2] === "rehearse"
+if (isRehearsal) GarbageCollector.collectAtExit()
+
 const program = Effect.map(run(process.argv.slice(2)), (code) => {
   process.exitCode = code === 0 && writeError !== undefined ? 1 : code
-  // This command imports the application's modules, whose timers and connections would keep the process alive.
-  if (process.argv[2] === "rehearse") process.stdout.write("", () => process.stderr.write("", () => process.exit()))
+  if (isRehearsal) process.stdout.write("", () => process.stderr.write("", () => process.exit()))
 })
 
-NodeRuntime.runMain(Effect.provide(program, NodeServices.layer))
+program.pipe(
+  Effect.provide(NodeServices.layer),
+  // After a signal or a defect, `runMain` calls `process.exit`.
+  Effect.onError(() => Effect.sync(GarbageCollector.collectAtExit)),
+  NodeRuntime.runMain
+)

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
-import { programOf } from "../../../../test/fixtures/programs.ts"
+import { programOf, withBusyCompiler } from "../../../../test/fixtures/programs.ts"
 
 const program = programOf("signalledServer")
 const loop = join(import.meta.dirname, "../fixtures/signalledLoop.ts")
@@ -21,6 +21,12 @@ it.each([
 ])("SIGTERM %s", (_, args, output, end) => {
   const child = spawnSync(process.execPath, [program, ...args], { timeout: 30_000, killSignal: "SIGKILL" })
   assert.deepStrictEqual([`${child.stdout}`, child.status ?? child.signal], [output, end], `${child.stderr}`)
+})
+
+it("a delayed exit completes while V8 compiles in the background", { repeats: 2 }, () => {
+  const args = [...withBusyCompiler, program, "exits", "delayed"]
+  const child = spawnSync(process.execPath, args, { timeout: 30_000, killSignal: "SIGKILL" })
+  assert.deepStrictEqual([`${child.stdout}`, child.status ?? child.signal], [clean, 7], `${child.stderr}`)
 })
 
 it.each([

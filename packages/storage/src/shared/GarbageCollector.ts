@@ -35,3 +35,10 @@ export const collect = (type: "major" | "minor"): void => {
   if (type === "major") heap.collector()
   else heap.collector({ type })
 }
+
+/**
+ * Keeps `process.exit` from hanging. It waits for V8's background compilers, and one that finds the heap at its limit
+ * waits for the main thread to collect garbage (nodejs/node#54918). A major collection wakes it and makes room. A
+ * process whose event loop runs empty does not need this.
+ */
+export const collectAtExit = (): void => void process.once("exit", () => collect("major"))

@@ -29,7 +29,13 @@ await Effect.runPromise(Effect.provide(buy, RaftNode.layer([Shop.layer, Bar.laye
 
 /** `cli` is the command line that starts `effect-raft`. */
 export const make = (directory: string, [program, ...cli]: readonly [string, ...Array<string>]) => {
-  const options = { ...Application.optionsOf(directory), encoding: "utf8", stdio: "pipe", timeout: 120_000 } as const
+  const options = {
+    ...Application.optionsOf(directory),
+    encoding: "utf8",
+    stdio: "pipe",
+    timeout: 120_000,
+    killSignal: "SIGKILL"
+  } as const
   const write = (files: Readonly<Record<string, string>>) => Application.write(directory, files)
   write({
     ...Application.manifest,

@@ -4,23 +4,25 @@ import { Effect } from "effect"
 import { renameSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { git } from "../../../../../test/fixtures/git.ts"
-import { programOf } from "../../../../../test/fixtures/programs.ts"
+import { programOf, withBusyCompiler } from "../../../../../test/fixtures/programs.ts"
 import { temporary } from "../../Directory.ts"
 import * as Project from "./Project.ts"
 
-const project = Effect.map(temporary, (directory) => {
+const projectWith = (nodeArgs: ReadonlyArray<string>) => Effect.map(temporary, (directory) => {
   symlinkSync(
     join(import.meta.dirname, "../../../../../examples/auctions/node_modules"),
     join(directory, "node_modules")
   )
-  const made = Project.make(directory, [process.execPath, programOf("effect-raft")])
+  const made = Project.make(directory, [process.execPath, ...nodeArgs, programOf("effect-raft")])
   const exits = (code: number, line: string) => {
     const result = made.run(line)
-    assert.strictEqual(result.status, code, result.stdout + result.stderr)
+    assert.strictEqual(result.status ?? result.signal, code, result.stdout + result.stderr)
     return result
   }
   return { ...made, exits }
 })
+
+const project = projectWith([])
 
 it.live("passes unchanged code, and reports an edited helper as JSON although the application prints", () =>
   Effect.gen(function*() {
@@ -72,4 +74,13 @@ it.live("exits with 2 and names the cause when it cannot run", () =>
       write({ "src/fee.ts": `export const fee = 5\n${source}` })
       assert.include(errorOf("v12 src/Shop.ts --directory data"), expected)
     }
+  }))
+
+it.live("ends while V8 compiles in the background, also if the application ends the process", () =>
+  Effect.gen(function*() {
+    const { exits, write } = yield* projectWith(withBusyCompiler)
+    exits(0, "rehearse v12 src/Shop.ts --directory data")
+    exits(2, "rehearse v12 src/fee.ts --directory data")
+    write({ "src/fee.ts": "export const fee = 5\nprocess.exit(0)" })
+    assert.include(exits(2, "rehearse v12 src/Shop.ts --directory data").stderr, "ended the process")
   }))
