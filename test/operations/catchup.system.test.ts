@@ -3,7 +3,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Schedule, Schema } from "effect"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 
-const writes = 1500
+/** Each write has its own key, because concurrent writes may commit in any order. */
+const writes = Array.from({ length: 1500 }, (_, index) => [`key-${index}`, `${index}`] as const)
 
 /** Keeps fewer entries than the default, so that the log is compacted early. */
 const launch = { shell: "export RAFT_entriesKept=300" }
@@ -21,16 +22,10 @@ it.live(
       const leader = yield* cluster.leader
       const lagging = cluster.otherThan(leader.id)
       yield* cluster.stop(lagging.id, "SIGKILL")
-      const write = (round: number) =>
-        Effect.retry(
-          cluster.request(leader.http, `/kv/key-${round % 100}`, { method: "PUT", body: `${round}` }),
-          retrySchedule
-        )
+      const write = ([key, body]: readonly [string, string]) =>
+        Effect.retry(cluster.request(leader.http, `/kv/${key}`, { method: "PUT", body }), retrySchedule)
 
-      yield* Effect.forEach(Array.from({ length: writes }, (_, round) => round), write, {
-        concurrency: 128,
-        discard: true
-      })
+      yield* Effect.forEach(writes, write, { concurrency: 128, discard: true })
       yield* cluster.request(leader.http, "/admin/snapshot", { method: "POST" })
       // Wait until compaction has removed entries that the node needs.
       const { commit, first } = yield* Effect.retry(
@@ -40,7 +35,7 @@ it.live(
         ),
         retrySchedule
       )
-      assert.isAtLeast(commit, writes)
+      assert.isAtLeast(commit, writes.length)
       yield* cluster.start(lagging.id, launch)
 
       yield* Effect.retry(
@@ -52,11 +47,10 @@ it.live(
       )
       assert.isAtLeast((yield* cluster.log(lagging.id)).snapshot, first)
       const { body } = yield* Effect.retry(
-        cluster.request(lagging.http, "/kv?prefix=key-&consistency=linearizable"),
+        cluster.request(lagging.http, `/kv?prefix=key-&limit=${writes.length}&consistency=linearizable`),
         retrySchedule
       )
       const { entries } = yield* Schema.decodeEffect(Listed)(body)
-      const last = Array.from({ length: 100 }, (_, key) => [`key-${key}`, `${writes - 100 + key}`] as const)
-      assert.deepStrictEqual(new Map(Object.entries(entries)), new Map(last.sort()))
+      assert.deepStrictEqual(entries, Object.fromEntries(writes))
     }).pipe(Effect.scoped)
 )
