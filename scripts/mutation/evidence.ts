@@ -146,7 +146,11 @@ export const layers: ReadonlyArray<Layer> = [
   {
     name: "processes",
     description: "real processes",
-    files: ["test/{faults,operations,realms,signals}/*.test.ts", "test/runtimes/interpreted.*.test.ts"],
+    files: [
+      "test/{faults,operations,signals}/*.test.ts",
+      "test/realms/*.system.test.ts",
+      "test/runtimes/interpreted.*.test.ts"
+    ],
     areas: ["engine", "driver", "storage", "transport"],
     limit: 900
   }

@@ -12,6 +12,7 @@
  * @stability experimental
  */
 import { Describe, Log, type Membership, type Message, type Output, type State } from "effect-raft/engine"
+import * as Realms from "effect-raft/shared/Realms"
 import * as EngineCluster from "./EngineCluster.ts"
 import { commands, type Stage } from "./internal/script/commands.ts"
 import { parseArguments } from "./internal/script/notation.ts"
@@ -76,7 +77,7 @@ const perform = (context: Stage, line: string): void => {
   try {
     command(context, { words, options: args.options })
   } catch (error) {
-    context.print(`✗ ${error instanceof Error ? error.message : String(error)}`)
+    context.print(`✗ ${Realms.messageOf(error)}`)
   }
 }
 

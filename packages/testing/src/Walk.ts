@@ -8,6 +8,7 @@
  * @stability experimental
  */
 import { Engine, Membership, type Output, Settings } from "effect-raft/engine"
+import * as Realms from "effect-raft/shared/Realms"
 import * as EngineCluster from "./EngineCluster.ts"
 import * as Healing from "./internal/engineCluster/healing.ts"
 import * as RandomAdminRequests from "./internal/engineCluster/randomAdminRequests.ts"
@@ -362,7 +363,7 @@ export const run = (options: Options): Report => {
     }
     Healing.checkEnd(cluster, walker.nodes)
   } catch (cause) {
-    throw new Error(`seed ${seed}, step ${step}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause })
+    throw new Error(`seed ${seed}, step ${step}: ${Realms.messageOf(cause)}`, { cause })
   }
   const { history } = cluster
   const outcomes = [...history.outcomes.values()]

@@ -4,6 +4,7 @@
  * statically. The published executable contains both packages, but a program that imports the CLI's modules may lack
  * them.
  */
+import * as Realms from "effect-raft/shared/Realms"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import { type Failure, nothingChanged } from "./terminal/failure.ts"
@@ -15,7 +16,7 @@ export const tryLoad = <Module>(importModule: () => Promise<Module>, name = "sql
   Effect.tryPromise({
     try: importModule,
     catch: (cause) => {
-      const [firstLine] = String(cause instanceof Error ? cause.message : cause).split("\n")
+      const [firstLine] = Realms.messageOf(cause).split("\n")
       return new NotLoaded({ message: `@effect-raft/${name} could not be loaded: ${firstLine}` })
     }
   })

@@ -1,9 +1,4 @@
-/**
- * Extracts error codes from Node errors.
- *
- * Avoids `instanceof Error`: test environments such as Jest define their own `Error`, and Node's errors are not
- * instances of it.
- */
+/** Extracts error codes from Node errors, of any realm. */
 
 const fieldOf = (cause: unknown, name: "code" | "errcode"): unknown =>
   typeof cause === "object" && cause !== null ? Reflect.get(cause, name) : undefined

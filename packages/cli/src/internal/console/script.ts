@@ -1,6 +1,7 @@
 /** Runs a script from an argument, a file or standard input. It stops at the first error. */
 import type * as SqlOperator from "@effect-raft/sql/SqlOperator"
 import type { Item, Session, Totals } from "@effect-raft/sql/SqlOperator"
+import * as Realms from "effect-raft/shared/Realms"
 import * as Effect from "effect/Effect"
 import { escaped } from "../terminal/escape.ts"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
@@ -45,8 +46,7 @@ export const plan = Effect.fnUntraced(
   function*(script: string, parser: Pick<typeof SqlOperator, "adaptDump" | "split">) {
     const items = yield* Effect.try({
       try: () => parser.adaptDump(parser.split(script)),
-      catch: (error) =>
-        nothingChanged(`${escaped(error instanceof Error ? error.message : String(error))}. ${useImport}`)
+      catch: (error) => nothingChanged(`${escaped(Realms.messageOf(error))}. ${useImport}`)
     })
     if (items.length === 0) return yield* nothingChanged("the input has no statement")
     const steps: Array<Step> = []

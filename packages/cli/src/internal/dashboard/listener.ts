@@ -1,5 +1,6 @@
 /** The HTTP server of the dashboard. */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import * as Realms from "effect-raft/shared/Realms"
 import * as Effect from "effect/Effect"
 import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServerRequest from "effect/http/HttpServerRequest"
@@ -42,7 +43,7 @@ export const route = (read: () => string) =>
 const describeListenError = (port: number, cause: unknown): string =>
   Predicate.hasProperty(cause, "code") && cause.code === "EADDRINUSE"
     ? `127.0.0.1:${port} is in use. Choose another --port`
-    : `Cannot listen on 127.0.0.1:${port}: ${cause instanceof Error ? cause.message : String(cause)}`
+    : `Cannot listen on 127.0.0.1:${port}: ${Realms.messageOf(cause)}`
 
 /** Serves the HTML that `read` returns on the loopback interface, until the scope closes. */
 export const listen = (port: number, read: () => string) =>

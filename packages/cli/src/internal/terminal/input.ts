@@ -1,4 +1,5 @@
 /** Reads a whole file, or standard input, up to a size limit. */
+import * as Realms from "effect-raft/shared/Realms"
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import type { Readable } from "node:stream"
@@ -27,5 +28,5 @@ const readAll = async (input: Readable, { maxBytes, tooLarge }: Format): Promise
 export const reader = (format: Format) => (name: string, open: () => Readable): Effect.Effect<string, Failure> =>
   Effect.tryPromise({
     try: async () => format.decode(await readAll(open(), format)),
-    catch: (error) => nothingChanged(`cannot read ${name}: ${error instanceof Error ? error.message : error}`)
+    catch: (error) => nothingChanged(`cannot read ${name}: ${Realms.messageOf(error)}`)
   })

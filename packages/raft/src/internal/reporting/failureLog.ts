@@ -3,11 +3,12 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as LogLevel from "effect/LogLevel"
 import * as Runtime from "effect/Runtime"
+import * as Realms from "../../shared/Realms.ts"
 
 /** The stack and the causes of the innermost error whose text `message` includes, without that text. */
 const traceOf = (error: Error, message: string): Error => {
   const { cause, name, stack } = error
-  if (cause instanceof Error && message.includes(cause.message)) return traceOf(cause, message)
+  if (Realms.isError(cause) && message.includes(cause.message)) return traceOf(cause, message)
   const text = "stack trace"
   return Object.assign(new Error(text, { cause }), {
     name,

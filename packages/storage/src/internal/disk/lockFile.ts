@@ -9,6 +9,7 @@
  * On POSIX, a process loses its lock when it closes any other descriptor of the file. An application must therefore not
  * read or copy its own lock file while its node is running. Other processes can do so safely.
  */
+import * as Realms from "effect-raft/shared/Realms"
 import { accessSync, constants, existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs"
 import { basename, dirname, join, resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
@@ -49,7 +50,7 @@ const withOsReason = (path: string, cause: unknown): unknown => {
   } catch (reason) {
     const owner = existsSync(path) ? statSync(path).uid : undefined
     const hasOtherOwner = owner !== undefined && owner !== process.getuid?.()
-    if (!(reason instanceof Error) || !hasOtherOwner) return reason
+    if (!Realms.isError(reason) || !hasOtherOwner) return reason
     const ownership = `the file belongs to user ${owner}, and this process runs as user ${process.getuid?.()}`
     return Object.assign(new Error(`${reason.message}: ${ownership}`), { code: codeOf(reason) })
   }

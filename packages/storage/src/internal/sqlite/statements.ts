@@ -1,4 +1,5 @@
 /** Statements, rows and errors in a form that can be passed between threads. */
+import * as Realms from "effect-raft/shared/Realms"
 import * as Text from "effect-raft/shared/Text"
 import type { DatabaseSync, StatementSync } from "node:sqlite"
 import { sqliteCodeOf } from "../errorCodes.ts"
@@ -35,7 +36,7 @@ const [malformed, noDatabase] = [11, 26]
 export const failureOf = (path: string, cause: unknown): Failure => {
   if (cause instanceof FailureError) return cause.failure
   const isCorrupt = [malformed, noDatabase].includes(sqliteCodeOf(cause))
-  const detail = cause instanceof Error ? cause.message : String(cause)
+  const detail = Realms.messageOf(cause)
   return { _tag: isCorrupt ? "Corrupt" : "Failed", path, offset: 0, detail }
 }
 

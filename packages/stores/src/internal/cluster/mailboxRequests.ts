@@ -1,4 +1,5 @@
 /** Retry policy for `Mailboxes` requests. An outage shorter than the lock expiration only delays the requests. */
+import * as Realms from "effect-raft/shared/Realms"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
@@ -7,7 +8,7 @@ import { isRetryable, withRetries } from "../retry.ts"
 /** The cluster can never store this value, for example because it is too large. */
 export class Unstorable extends Data.TaggedError("Unstorable")<{ readonly cause: unknown }> {
   override get message() {
-    return this.cause instanceof Error ? this.cause.message : String(this.cause)
+    return Realms.messageOf(this.cause)
   }
 }
 

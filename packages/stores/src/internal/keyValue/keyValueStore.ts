@@ -1,4 +1,5 @@
 /** Effect's `KeyValueStore`, backed by the `Keys` service. */
+import * as Realms from "effect-raft/shared/Realms"
 import * as Text from "effect-raft/shared/Text"
 import * as Effect from "effect/Effect"
 import * as Base64 from "effect/encoding/Base64"
@@ -26,7 +27,7 @@ const mapErrors = (method: string, key?: string) => <A, E>(effect: Effect.Effect
     Effect.mapError((cause) =>
       new KeyValueStore.KeyValueStoreError({
         method,
-        message: `effect-raft: ${method} failed: ${cause instanceof Error ? cause.message : String(cause)}`,
+        message: `effect-raft: ${method} failed: ${Realms.messageOf(cause)}`,
         cause,
         ...(key !== undefined && { key })
       })

@@ -3,6 +3,7 @@
  */
 import type { Input, LogPosition, Output } from "effect-raft/engine"
 import { Engine } from "effect-raft/engine"
+import * as Realms from "effect-raft/shared/Realms"
 import * as ClusterInvariants from "../../ClusterInvariants.ts"
 import { type Cluster, introduce, link } from "./cluster.ts"
 import * as Disk from "./disk.ts"
@@ -119,7 +120,7 @@ const tryStep = (
     node.held = []
     store(cluster, node, Disk.crash(node.disk, 0))
     ClusterInvariants.died(cluster.history, node.id)
-    const sentence = error instanceof Error ? error.message : String(error)
+    const sentence = Realms.messageOf(error)
     cluster.observe({ _tag: "Halted", node, sentence, isWiped: cluster.history.wiped.has(node.id) })
     return undefined
   }

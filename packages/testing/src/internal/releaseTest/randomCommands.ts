@@ -6,6 +6,7 @@
  */
 import type * as Replicated from "effect-raft/Replicated"
 import * as Json from "effect-raft/shared/Json"
+import * as Realms from "effect-raft/shared/Realms"
 import * as Text from "effect-raft/shared/Text"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
@@ -108,7 +109,7 @@ export class Writer {
     }
     const schema = this.version.payloads[name] ?? Schema.Never
     const generated = Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(schema), { count, seed })).pipe(
-      Effect.catchDefect((defect) => fail(messageOf(defect))),
+      Effect.catchDefect((defect) => fail(Realms.messageOf(defect))),
       Effect.catch(() => fail("almost no generated value passes its schema's checks"))
     )
     return Effect.flatMap(given === undefined ? generated : Effect.succeed(given), (values) => {
@@ -125,7 +126,7 @@ export class Writer {
       }
       // A previous version may be unable to express most new payloads. The deployed version generates its commands.
       const isRequired = values.length > 0 && !isPrevious(this.version, name)
-      return steps.length === 0 && isRequired ? fail(messageOf(reason)) : Effect.succeed(steps)
+      return steps.length === 0 && isRequired ? fail(Realms.messageOf(reason)) : Effect.succeed(steps)
     })
   }
 }
@@ -135,8 +136,6 @@ interface GenerateOptions {
   readonly count: number
   readonly seed: number
 }
-
-const messageOf = (defect: unknown): string => defect instanceof Error ? defect.message : String(defect)
 
 /** The initial pool of values that commands reuse. */
 const common: ReadonlyArray<unknown> = [1, 2, 3, "a", "b", "1", "2"]

@@ -4,6 +4,7 @@
  * `JSON.stringify` writes -0 as 0 and NaN as null, drops undefined and functions, and uses an object's `toJSON`. A
  * state with such values would differ after a restart.
  */
+import * as Realms from "../../../shared/Realms.ts"
 
 /**
  * Returns a string that `JSON.parse` turns back into an equal value. If there is none, throws a `TypeError` with the
@@ -37,13 +38,7 @@ const inspect = (json: unknown): Inspection => {
   }
   if (Array.isArray(json)) return inspectArray(json)
   if (typeof json !== "object") return { path: "", what: json === undefined ? "undefined" : `a ${typeof json}` }
-  return isPlainObject(json) ? inspectObject(json) : { path: "", what: `a ${json.constructor?.name ?? "class"}` }
-}
-
-const isPlainObject = (value: object): value is Readonly<Record<string, unknown>> => {
-  const prototype: unknown = Object.getPrototypeOf(value)
-  // The last condition covers plain objects from another realm.
-  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null
+  return Realms.isPlainObject(json) ? inspectObject(json) : { path: "", what: `a ${json.constructor?.name ?? "class"}` }
 }
 
 const inspectArray = (members: ReadonlyArray<unknown>): Inspection => {

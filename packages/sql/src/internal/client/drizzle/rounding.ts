@@ -1,10 +1,9 @@
 /** Rejects a large integer that a decoder has rounded, such as `numeric({ mode: "number" })` or `mapWith(Number)`. */
-
-const isRecord = (value: unknown): value is object => typeof value === "object" && value?.constructor === Object
+import * as Realms from "effect-raft/shared/Realms"
 
 /** Visits the values of rows at every depth, but not the contents of a blob or of another class instance. */
 const visit = (value: unknown, onValue: (value: unknown) => void): void => {
-  if (!Array.isArray(value) && !isRecord(value)) return onValue(value)
+  if (!Array.isArray(value) && !Realms.isPlainObject(value)) return onValue(value)
   for (const each of Array.isArray(value) ? value : Object.values(value)) visit(each, onValue)
 }
 

@@ -1,5 +1,6 @@
 /** Decides whether a failed write may have happened. Only an error that proves the opposite counts as "no". */
 import { Busy, Fatal, NotLeader } from "effect-raft/RaftError"
+import * as Realms from "effect-raft/shared/Realms"
 import * as Cause from "effect/Cause"
 import * as Predicate from "effect/Predicate"
 import { SqlError } from "effect/sql"
@@ -10,7 +11,7 @@ const causesOf = (error: unknown): ReadonlyArray<unknown> => {
   if (Cause.isCause(error)) {
     return error.reasons.map((each) => each._tag === "Fail" ? each.error : each._tag === "Die" ? each.defect : each)
   }
-  if (error instanceof AggregateError) return error.errors
+  if (Realms.isAggregateError(error)) return error.errors
   // The cause of `Fatal` says why the node stopped, and nothing about the request.
   return Predicate.hasProperty(error, "cause") && !(error instanceof Fatal) ? [error.cause] : []
 }

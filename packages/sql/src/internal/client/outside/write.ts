@@ -1,4 +1,5 @@
 /** The record of a write that a transaction's callback made outside the transaction. */
+import * as Text from "effect-raft/shared/Text"
 import * as Deferred from "effect/Deferred"
 import type { SqlError } from "effect/sql"
 import { tokensOf } from "../../statements/parsing/scanner.ts"
@@ -67,7 +68,7 @@ export const make = (requests: ReadonlyArray<Request>, place: Place): Write => (
 export const fingerprintOf = ({ requests }: Write): string =>
   JSON.stringify(requests.map(({ bigints, form, params, sql }) => [
     [bigints, form, sql],
-    params.map((each) => [typeof each, each instanceof Uint8Array ? Buffer.from(each).toString("base64") : `${each}`])
+    params.map((each) => [typeof each, Text.isBytes(each) ? Buffer.from(each).toString("base64") : `${each}`])
   ]))
 
 /** Whether the results show that no row has changed. Without a count or `RETURNING`, they do not tell. */

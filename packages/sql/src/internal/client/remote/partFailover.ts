@@ -1,8 +1,8 @@
 /** The client's end of `member/remote/clientConnection.ts`, which describes the format. */
 import type * as Part from "effect-raft/Part"
 import { Unknown } from "effect-raft/RaftError"
+import * as Realms from "effect-raft/shared/Realms"
 import * as Effect from "effect/Effect"
-import { messageOf } from "../../statements/errcode.ts"
 import {
   fromBase64,
   maxRequestBytes,
@@ -20,7 +20,7 @@ const local = (head: MemberResponse["head"]): MemberResponse => ({ head, items: 
 /** A `RangeError` means that the request was too large for the transport. */
 const responseToDefect = (defect: unknown): MemberResponse => {
   if (defect instanceof RangeError) return local({ _tag: "Done", refusal: tooLarge(defect.message).rejection })
-  const reason = `the request may have happened: ${messageOf(defect)}`
+  const reason = `the request may have happened: ${Realms.messageOf(defect)}`
   return local({ _tag: "Failed", error: new Unknown({ position: undefined, reason }) })
 }
 

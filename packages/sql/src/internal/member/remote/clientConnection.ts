@@ -7,9 +7,9 @@
  *     request:  statement timeout in milliseconds, or nothing │ space │ Base64 message
  *     response: Base64 message
  */
+import * as Realms from "effect-raft/shared/Realms"
 import * as Effect from "effect/Effect"
 import type { Failure } from "../../statements/backend.ts"
-import { messageOf } from "../../statements/errcode.ts"
 import {
   encodeReply,
   fromBase64,
@@ -38,7 +38,7 @@ const authorize = (allowed: Allowed, head: RequestHead, items: ReadonlyArray<Ste
   try {
     return rejectionOf(allowed, head, items, "the member")
   } catch (error) {
-    return denied(`the member's \`allows\` function has thrown: ${messageOf(error)}`)
+    return denied(`the member's \`allows\` function has thrown: ${Realms.messageOf(error)}`)
   }
 }
 

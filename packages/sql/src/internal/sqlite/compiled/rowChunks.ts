@@ -1,4 +1,5 @@
 /** Bounds the memory of results: caps a whole result while it is built, and splits a streamed result into chunks. */
+import * as Text from "effect-raft/shared/Text"
 import { Buffer } from "node:buffer"
 import type { Chunk, Rejection, Row, Value } from "../../statements/protocol/statement.ts"
 
@@ -10,7 +11,7 @@ const chunkBytes = 256 * 1024
 /** A lower bound on the size of a row, in bytes. */
 export const sizeOf = (row: Row): number =>
   Object.values(row).reduce<number>(
-    (sum, value) => sum + (typeof value === "string" || value instanceof Uint8Array ? value.length : 8),
+    (sum, value) => sum + (typeof value === "string" || Text.isBytes(value) ? value.length : 8),
     0
   )
 
@@ -25,7 +26,7 @@ export const memoryOf = (values: ReadonlyArray<Value>): number => {
   let bytes = rowOverhead + values.length * valueOverhead
   for (const value of values) {
     if (typeof value === "string") bytes += Buffer.byteLength(value)
-    else if (value instanceof Uint8Array) bytes += rowOverhead + value.length
+    else if (Text.isBytes(value)) bytes += rowOverhead + value.length
   }
   return bytes
 }

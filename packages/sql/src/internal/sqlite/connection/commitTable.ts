@@ -6,6 +6,7 @@
  * it is newer than the horizon. Otherwise it may have been applied before, so its outcome is reported as unknown.
  * Safety therefore depends on no clock. See `statements/protocol/commitId.ts`.
  */
+import * as Text from "effect-raft/shared/Text"
 import type { DatabaseSync, StatementSync } from "node:sqlite"
 import { ageOf, commitCodes } from "../../statements/protocol/commitId.ts"
 import { decodeReply, encodeReply } from "../../statements/protocol/replyCodec.ts"
@@ -89,7 +90,7 @@ export class CommitTable {
     const bytes = typeof stored === "number"
       ? this.#value(`SELECT reply FROM ${replies} WHERE position = ?`, stored)
       : stored
-    return bytes instanceof Uint8Array ? decodeReply(bytes) : replyLost
+    return Text.isBytes(bytes) ? decodeReply(bytes) : replyLost
   }
 
   /** Records the reply to a new commit. The caller provides the SQLite transaction. */

@@ -2,6 +2,7 @@
  * Deterministic replacements for SQLite's time, random and math functions. They also apply in defaults, triggers and
  * indexes.
  */
+import * as Text from "effect-raft/shared/Text"
 import { DatabaseSync, type SQLInputValue, type SQLOutputValue, type StatementSync } from "node:sqlite"
 import { clockSwitch } from "./authorizer.ts"
 import { type MathLibrary, portableMath } from "./portableMath.ts"
@@ -32,7 +33,7 @@ export const builtIn = new BuiltIn()
 
 /** Whether SQLite parses the value as one of `words`. It treats a blob as a string, and a string ends at a NUL. */
 export const isWord = (value: SQLOutputValue, ...words: ReadonlyArray<string>): boolean => {
-  const text = value instanceof Uint8Array ? String.fromCharCode(...value.subarray(0, 16)) : value
+  const text = Text.isBytes(value) ? String.fromCharCode(...value.subarray(0, 16)) : value
   return typeof text === "string" && words.includes(text.slice(0, 16).toLowerCase().split("\0")[0] ?? "")
 }
 
@@ -110,7 +111,7 @@ export const numberOf = (value: SQLOutputValue): number => {
 
 /** Coerces any value as `CAST(… AS REAL)` does: a string is parsed up to its first non-numeric character. */
 const realOf = (value: SQLOutputValue): number => {
-  const text = value instanceof Uint8Array ? Buffer.from(value).toString() : value
+  const text = Text.isBytes(value) ? Buffer.from(value).toString() : value
   return typeof text === "string" ? Number.parseFloat(text.replace("Infinity", "")) || 0 : Number(text)
 }
 

@@ -2,6 +2,7 @@
  * Reads a WAL and its index directly, because SQLite verifies the checksums of frames only during crash recovery. See
  * https://sqlite.org/fileformat2.html#walformat and https://sqlite.org/walformat.html.
  */
+import * as Realms from "effect-raft/shared/Realms"
 import { Buffer } from "node:buffer"
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync } from "node:fs"
 import { withFile } from "../briefAccess.ts"
@@ -94,7 +95,7 @@ export const testWal = (file: string, test: (descriptor: number) => boolean): bo
   try {
     return withFile(`${file}-wal`, test)
   } catch (error) {
-    if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error
+    if (!(Realms.isError(error) && "code" in error && error.code === "ENOENT")) throw error
   }
   return false
 }

@@ -4,6 +4,7 @@
  * Rows in no key order are summed, so that it does not matter in which order a SQLite version visits them. Written rows
  * are collected by temporary triggers, because SQLite's session extension ignores tables without a primary key.
  */
+import * as Text from "effect-raft/shared/Text"
 import { hash } from "node:crypto"
 import { quote } from "../../statements/parsing/scanner.ts"
 import type { ControlFields, Value } from "../../statements/protocol/statement.ts"
@@ -54,7 +55,7 @@ const events = [["INSERT", "new."], ["UPDATE", "new."], ["DELETE", "old."]] as c
 export type Table = Readonly<Record<string, Value>>
 
 /** Converts an empty blob to NULL, as some Node versions do. The column's type is hashed separately. */
-const normalized = (value: Value): Value => value instanceof Uint8Array && value.length === 0 ? null : value
+const normalized = (value: Value): Value => Text.isBytes(value) && value.length === 0 ? null : value
 
 /** The fixed cost of a call of `add`, as the number of bytes that take as long to hash. */
 const callBytes = 256
@@ -109,7 +110,7 @@ export class RowHash {
     connection.database.function(add, { varargs: true, useBigIntArguments: true }, (...values) => {
       if (this.#text !== undefined) {
         const [value = null] = values
-        if (value instanceof Uint8Array) this.#bytes += value.length
+        if (Text.isBytes(value)) this.#bytes += value.length
         return textOf(value)
       }
       const bytes = written((writer) => values.forEach((value) => writer.value(normalized(value))))

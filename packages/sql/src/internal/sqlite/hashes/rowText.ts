@@ -2,6 +2,7 @@
  * Encodes rows as text in SQL, for the hash of a range since format version 5. That is about three times as fast as
  * passing each value to JavaScript.
  */
+import * as Text from "effect-raft/shared/Text"
 import { hash } from "node:crypto"
 import type { Value } from "../../statements/protocol/statement.ts"
 import { rowHasher } from "../determinism/authorizer.ts"
@@ -21,4 +22,4 @@ export const rowText = (columns: ReadonlyArray<string>): string => {
 
 /** Encodes a large value, or a real number, which SQLite versions format differently. */
 export const textOf = (value: Value): string =>
-  value instanceof Uint8Array ? `#${hash("sha256", value)}` : `real${Object.is(value, -0) ? "-0" : value}`
+  Text.isBytes(value) ? `#${hash("sha256", value)}` : `real${Object.is(value, -0) ? "-0" : value}`

@@ -1,4 +1,5 @@
 /** A compiled application statement: binds its parameters and reads its result. */
+import * as Text from "effect-raft/shared/Text"
 import type { StatementSync } from "node:sqlite"
 import type { StatementKind } from "../../statements/parsing/statementKind.ts"
 import type { Request, ResultSet, Row, Value } from "../../statements/protocol/statement.ts"
@@ -9,7 +10,7 @@ import type { RowIdRisk } from "./transientRowIds.ts"
 /** Replaces empty blobs in parameters. Node up to 24.14 binds an empty blob as NULL if no memory backs it. */
 const emptyBlob = new Uint8Array(new ArrayBuffer(1), 0, 0)
 
-const isEmptyBlob = (value: Value): boolean => value instanceof Uint8Array && value.length === 0
+const isEmptyBlob = (value: Value): boolean => Text.isBytes(value) && value.length === 0
 
 const bindable = (params: ReadonlyArray<Value>): ReadonlyArray<Value> =>
   params.some(isEmptyBlob) ? params.map((value) => isEmptyBlob(value) ? emptyBlob : value) : params

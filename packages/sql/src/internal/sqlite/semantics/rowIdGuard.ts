@@ -7,6 +7,7 @@
  *
  * A violation rolls back the transaction. That also discards whatever a virtual table has buffered.
  */
+import * as Text from "effect-raft/shared/Text"
 import { quote } from "../../statements/parsing/scanner.ts"
 import type { Value } from "../../statements/protocol/statement.ts"
 import { largestRowId } from "../catalog.ts"
@@ -36,7 +37,7 @@ const violationsOf = ({ column, hasLargest, table }: RowIdQueries, isVolatile: b
 
 /** Whether SQLite could convert a parameter to a row ID near the largest one. */
 const isNearLimit = (value: Value): boolean =>
-  !(value instanceof Uint8Array) && Math.abs(Number.parseFloat(String(value)) - 2 ** 63) < 2 ** 40
+  !Text.isBytes(value) && Math.abs(Number.parseFloat(String(value)) - 2 ** 63) < 2 ** 40
 
 export class RowIdGuard {
   readonly #connection: Connection

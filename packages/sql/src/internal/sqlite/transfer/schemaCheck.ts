@@ -1,6 +1,6 @@
 /** Checks that the schema of an imported database works on the members, and behaves the same on all of them. */
+import * as Realms from "effect-raft/shared/Realms"
 import { DatabaseSync } from "node:sqlite"
-import { messageOf } from "../../statements/errcode.ts"
 import { quote, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import { hasContentOption, moduleIn } from "../catalog.ts"
 import { ownTable, tableDenial } from "../determinism/authorizer.ts"
@@ -54,7 +54,7 @@ export const findUnreadableIndexes = (database: DatabaseSync): ReadonlyArray<str
       database.exec(`SELECT count(*) FROM ${terms}`)
       return []
     } catch (error) {
-      return [`the full-text index of ${name} cannot be read: ${messageOf(error)}`]
+      return [`the full-text index of ${name} cannot be read: ${Realms.messageOf(error)}`]
     } finally {
       database.exec(`DROP TABLE ${terms}`)
     }
@@ -124,7 +124,7 @@ const compileErrorOf = (database: DatabaseSync, definition: Definition): string 
     return undefined
   } catch (error) {
     if (!isCausedByContent(error)) throw error
-    return messageOf(error)
+    return Realms.messageOf(error)
   }
 }
 
@@ -136,8 +136,8 @@ const triggerWarningsOf = (database: DatabaseSync, view: string): ReadonlyArray<
       return []
     } catch (error) {
       if (!isCausedByContent(error)) throw error
-      const hasNoTrigger = messageOf(error) === `cannot modify ${view} because it is a view`
-      return hasNoTrigger ? [] : [`a trigger on view ${view} fails: ${messageOf(error)}`]
+      const hasNoTrigger = Realms.messageOf(error) === `cannot modify ${view} because it is a view`
+      return hasNoTrigger ? [] : [`a trigger on view ${view} fails: ${Realms.messageOf(error)}`]
     }
   })
 
@@ -154,7 +154,7 @@ const creationErrorsOf = (
       empty.prepare(definition.sql).run()
     } catch (error) {
       // Skip an index whose table could not be created, because that table's error is already recorded.
-      if (!messageOf(error).startsWith("no such table")) errors.set(definition, messageOf(error))
+      if (!Realms.messageOf(error).startsWith("no such table")) errors.set(definition, Realms.messageOf(error))
     }
   }
   empty.close()

@@ -1,4 +1,5 @@
 /** Resolves named and numbered parameters, so that each statement has a plain list of values. */
+import * as Realms from "effect-raft/shared/Realms"
 import { tokensOf } from "./scanner.ts"
 import type { Tokens } from "./script.ts"
 
@@ -48,12 +49,9 @@ export class Numbering {
   }
 }
 
-const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === "object" && value !== null && [null, Object.prototype].includes(Object.getPrototypeOf(value))
-
 /** Whether the SQL has no parameters, and the only value is an empty object of named parameters. */
 export const bindsNothing = (sql: string, params: ReadonlyArray<unknown>): boolean =>
-  params.length === 1 && isRecord(params[0]) && Object.keys(params[0]).length === 0 &&
+  params.length === 1 && Realms.isPlainObject(params[0]) && Object.keys(params[0]).length === 0 &&
   !tokensOf(sql).some(({ word }) => isParameter(word))
 
 /**
@@ -66,7 +64,7 @@ export const bind = (
 ): ((slot: Slot) => unknown) | string => {
   const [first] = params
   const names = new Set(slots.flatMap(({ name }) => name === undefined ? [] : [name, name.slice(1)]))
-  const named = names.size > 0 && isRecord(first) ? first : undefined
+  const named = names.size > 0 && Realms.isPlainObject(first) ? first : undefined
   const unknown = Object.keys(named ?? {}).find((key) => !names.has(key))
   if (unknown !== undefined) return `the SQL has no parameter named ${unknown}`
   const taken = new Map(

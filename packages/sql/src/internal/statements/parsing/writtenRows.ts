@@ -1,4 +1,5 @@
 /** Tells from a write's text and parameters which rows it selects, and what it assigns to them. */
+import * as Text from "effect-raft/shared/Text"
 import type { Request, Value } from "../protocol/statement.ts"
 import { listAt, literal, textOf, type Token, tokensOf, unquoted } from "./scanner.ts"
 
@@ -25,7 +26,7 @@ export interface TableKeys {
 export const spell = (tokens: Tokens = []): string => tokens.map(({ word }) => word).join(" ")
 
 const literalOf = (value: Value | undefined): string => {
-  if (value instanceof Uint8Array) return literal(Buffer.from(value).toString("hex"))
+  if (Text.isBytes(value)) return literal(Buffer.from(value).toString("hex"))
   return typeof value === "string" ? literal(value) : String(value ?? null)
 }
 

@@ -2,9 +2,9 @@
  * Rewrites a dump for the console. A dump restores a virtual table by writing to `sqlite_schema` and to the table's
  * shadow tables, which members forbid. So those rows are decoded in a local database, and become ordinary inserts.
  */
+import * as Realms from "effect-raft/shared/Realms"
 import { DatabaseSync } from "node:sqlite"
 import { closing } from "../../sqlite/briefAccess.ts"
-import { messageOf } from "../../statements/errcode.ts"
 import { portable } from "../../statements/parsing/dump.ts"
 import { quote, scan, textOf, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import type { Item } from "./consoleScript.ts"
@@ -77,7 +77,7 @@ const withVirtualTables = (items: ReadonlyArray<Item>): ReadonlyArray<Item> => {
       for (const text of inserts) rows.push({ ...item, text })
       return { ...item, text: table.definition }
     } catch (cause) {
-      throw new Error(`line ${item.line}: the console cannot load ${table.name}: ${messageOf(cause)}`, { cause })
+      throw new Error(`line ${item.line}: the console cannot load ${table.name}: ${Realms.messageOf(cause)}`, { cause })
     }
   })
   return [...created.filter((item) => !omitted.has(item)), ...rows]

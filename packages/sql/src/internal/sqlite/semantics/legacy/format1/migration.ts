@@ -1,4 +1,5 @@
 /** Converts an application's indexes and temporary objects when its database leaves format version 1. */
+import * as Realms from "effect-raft/shared/Realms"
 import type { DatabaseSync } from "node:sqlite"
 import { quote, type Token, tokensOf, unquoted } from "../../../../statements/parsing/scanner.ts"
 import { binaryFunctions, dateFunctions } from "../../../determinism/sqlFunctions.ts"
@@ -23,7 +24,7 @@ const reindex = (database: DatabaseSync, table: string): void => {
   try {
     database.exec(`REINDEX main.${quote(table)}`)
   } catch (error) {
-    if (error instanceof Error && error.message.startsWith("non-deterministic")) {
+    if (Realms.isError(error) && error.message.startsWith("non-deterministic")) {
       error.message = `an index of the table ${quote(table)} contains a value such as 'now': drop the index first`
     }
     throw error

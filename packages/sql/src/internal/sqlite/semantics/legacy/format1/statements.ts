@@ -1,4 +1,5 @@
 /** How format version 1 classifies, rejects and runs statements. */
+import * as Realms from "effect-raft/shared/Realms"
 import { afterWith, kinds, memoize, type StatementKind } from "../../../../statements/parsing/statementKind.ts"
 import { isEmpty, tokenize } from "../../../../statements/parsing/tokenizer.ts"
 import type { Connection } from "../../atomicWrite.ts"
@@ -39,7 +40,7 @@ export const returning = <A>({ control, isTransaction }: Connection, run: () => 
     return rows
   } catch (error) {
     if (isTransaction()) {
-      if (!(error instanceof Error && "errcode" in error)) control(`ROLLBACK TO ${savepoint}`)
+      if (!(Realms.isError(error) && "errcode" in error)) control(`ROLLBACK TO ${savepoint}`)
       control(`RELEASE ${savepoint}`)
     }
     throw error

@@ -1,4 +1,5 @@
 /** How format version 2 writes rows and detects random row IDs. */
+import * as Text from "effect-raft/shared/Text"
 import type { Request } from "../../../../statements/protocol/statement.ts"
 import type { StatementAccess } from "../../../compiled/statementAccess.ts"
 import { mayBeLocal } from "../../../determinism/errorClassification.ts"
@@ -13,7 +14,7 @@ const nearLimitInText = /92233720\d{11}|0x7f{7}[\da-f]{8}/i
 
 /** Whether the statement's SQL or parameters contain a number near the largest row ID. */
 const mentionsLimit = ({ params, sql }: Request): boolean =>
-  [sql, ...params].some((value) => !(value instanceof Uint8Array) && nearLimitInText.test(String(value)))
+  [sql, ...params].some((value) => !Text.isBytes(value) && nearLimitInText.test(String(value)))
 
 const checksumOfRowIds = ({ rows }: Internal, tables: ReadonlyArray<RowIdQueries>): string =>
   JSON.stringify(tables.map(({ checksum }) => rows(checksum)))
