@@ -1,6 +1,5 @@
 /** Typed method calls by name, in this thread or in a worker. */
 import * as Effect from "effect/Effect"
-import * as Predicate from "effect/Predicate"
 import { callByName } from "./callByName.ts"
 
 /** The method names of `A`. */
@@ -19,5 +18,5 @@ export type Call<A, E = never> = <Name extends NameIn<A>>(
 export const inThread = <A extends object>(target: A): Call<A> => (name, ...args) =>
   Effect.suspend(() => {
     const result = callByName(target, name, args)
-    return Predicate.isPromise(result) ? Effect.promise(() => result) : Effect.succeed(result)
+    return result instanceof Promise ? Effect.promise(() => result) : Effect.succeed(result)
   })
