@@ -1,4 +1,4 @@
-/** What a node logs while it waits to start, on an in-memory network. */
+/** How a node waits to start, on an in-memory network. */
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Logger, Scope } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, RaftConfig } from "effect-raft"
@@ -39,4 +39,26 @@ it.effect("a node that has been added logs the progress of its snapshot, and the
     yield* Effect.forkScoped(Scope.close(scope, Exit.void))
     yield* TestClock.adjust("40 seconds")
     assert.match(lastWait(), /snapshot; it has lost its leader/)
+  }))
+
+it.effect("the fiber that calls Raft.ready runs as long as the node, so that its promise about stale queries holds", () =>
+  Effect.gen(function*() {
+    let caller: Fiber.Fiber<unknown, unknown> | undefined
+    const wait = Effect.withFiber((fiber) => {
+      caller = fiber
+      return Raft.ready
+    })
+    const node = Startup.layer(Hosts.ofServices([]), {
+      node: { id: "n1", bootstrap: { members: [{ id: "n1", address: "n1:1" }] } },
+      layers: Layer.mergeAll(MemoryStorage.layer, Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())),
+      join: Effect.succeed({ wait, reason: () => undefined })
+    })
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    const build = yield* Effect.forkChild(Layer.buildWithScope(node, scope))
+    yield* TestClock.adjust("1 second")
+    yield* Fiber.join(build)
+    assert.isUndefined(caller!.pollUnsafe())
+    yield* Effect.forkChild(Scope.close(scope, Exit.void))
+    yield* TestClock.adjust("10 seconds")
+    assert.isDefined(caller!.pollUnsafe())
   }))
