@@ -54,7 +54,7 @@ groups:
           summary: >-
             The deadlines of {{ $labels.service }} in cluster {{ $labels.cluster }} are
             {{ $value | humanizeDuration }} overdue
-          description: Run `effect-raft alarms`. Without a deadline alarm, onDue is working off a backlog too slowly.
+          description: Run `effect-raft alarms`. Its deadline alarm names the cause, such as an error or a long backlog.
 
       - alert: RaftCertificateExpires
         expr: effect_raft_certificate_remaining_seconds < 14 * 86400

@@ -1,7 +1,7 @@
 /** Mutants of the rules for overdue deadlines. */
 import type { Row } from "./Mutant.ts"
 
-const test = "packages/raft/test/internal/observability/warnings/stuckDeadlines.search.test.ts"
+const test = "packages/raft/test/internal/observability/warnings/stuckDeadlines.programs.search.test.ts"
 
 export const deadlines: ReadonlyArray<Row> = [
   {
@@ -10,6 +10,22 @@ export const deadlines: ReadonlyArray<Row> = [
     find: " || hasConsumed(state, next)",
     replace: "",
     removes: "tells a backlog of rows with one deadline from a stuck deadline",
+    test
+  },
+  {
+    name: "deadline-at-now-counts-as-stuck",
+    file: "raft/nextDue.ts",
+    find: "if (due > wake.deadline) return due",
+    replace: "if (due > wake.deadline && due < now) return due",
+    removes: "keeps the full pace after a call that moves the deadline to the present",
+    test
+  },
+  {
+    name: "endless-backlog-raises-no-alarm",
+    file: "raft/stuckDeadlines.ts",
+    find: "backlogMillis >= backlogPatience",
+    replace: "false",
+    removes: "raises the deadline alarm after five minutes without catching up",
     test
   },
   {

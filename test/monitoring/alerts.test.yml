@@ -380,4 +380,4 @@ tests:
           - exp_labels: { severity: warning, cluster: kv, service: app/Shop }
             exp_annotations:
               summary: The deadlines of app/Shop in cluster kv are 10m 0s overdue
-              description: Run `effect-raft alarms`. Without a deadline alarm, onDue is working off a backlog too slowly.
+              description: Run `effect-raft alarms`. Its deadline alarm names the cause, such as an error or a long backlog.

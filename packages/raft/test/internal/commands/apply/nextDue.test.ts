@@ -52,8 +52,8 @@ describe("the next due time of a state", () => {
     assert.strictEqual(change.after(500, undefined, () => 400), 400)
   })
 
-  it("is delayed by a second if the call has only moved the deadline to the present", () => {
-    assert.strictEqual(new NextDue({ now: () => 0 }).after(500, { deadline: 490, millis: 0 }, () => 500), 1500)
+  it("is not delayed if the call has moved the deadline to the present", () => {
+    assert.strictEqual(new NextDue({ now: () => 0 }).after(500, { deadline: 490, millis: 0 }, () => 500), 500)
   })
 
   it.each([[0, 10], [40, 40], [9000, 1000]])("follows an advancing call of %d ms after %d ms", (millis, pause) => {

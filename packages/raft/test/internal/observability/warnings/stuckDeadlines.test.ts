@@ -6,20 +6,32 @@ import type { DeadlineProblem } from "../../../../src/internal/machine/deadlines
 import * as StuckDeadlines from "../../../../src/internal/observability/warnings/stuckDeadlines.ts"
 
 const start = Effect.gen(function*() {
-  const state = { kind: undefined as DeadlineProblem["kind"] | undefined, overdue: 0 }
+  const state = {
+    kind: undefined as DeadlineProblem["kind"] | undefined,
+    overdue: 0,
+    now: 0,
+    backlogStart: undefined as number | undefined
+  }
   const service = {
     id: "app/Shop",
     futileCalls: 0,
-    nextUsefulCall: Infinity,
+    handler: "onDue" as const,
+    backlogStartAt: () => state.backlogStart,
     onProblem: undefined as (() => void) | undefined,
     problemAt: () => state.kind && { kind: state.kind, description: "a bug" },
     overdueAt: () => state.overdue
   }
-  const healthy = { ...service, id: "app/Stock", problemAt: () => undefined, overdueAt: () => 0 }
+  const healthy = {
+    ...service,
+    id: "app/Stock",
+    problemAt: () => undefined,
+    overdueAt: () => 0,
+    backlogStartAt: () => undefined
+  }
   const [raised, lines] = [new Set<unknown>(), new Array<string>()]
   const { run, services } = StuckDeadlines.make({
     services: [healthy, service],
-    now: () => 0,
+    now: () => state.now,
     alarms: {
       has: (_, id) => raised.has(id),
       raise: (_, id) => void raised.add(id),
@@ -29,10 +41,11 @@ const start = Effect.gen(function*() {
   const logger = Logger.layer([Logger.make(({ logLevel }) => lines.push(logLevel))])
   yield* Effect.forkScoped(Effect.provide(run, logger), { startImmediately: true })
   /** Returns whether the alarm is raised after `seconds`. In each of them, `onDue` may have been called in vain. */
-  const pass = Effect.fnUntraced(function*(seconds: number, calls: "futile" | "none") {
+  const pass = Effect.fnUntraced(function*(seconds: number, calls: "futile" | "useful" | "none") {
     for (let second = 0; second < seconds; second++) {
-      if (calls === "futile") {
-        service.futileCalls++
+      if (calls === "futile") service.futileCalls++
+      if (calls !== "none") {
+        state.now += 1000
         service.onProblem?.()
       }
       yield* TestClock.adjust(1000)
@@ -94,4 +107,14 @@ it.effect("a shrinking backlog resolves the alarm", () =>
     yield* pass(10, "futile")
     Object.assign(state, { kind: undefined, overdue: 5 })
     assert.isFalse(yield* pass(2, "none"))
+  }))
+
+it.effect("a backlog raises the alarm after five minutes of calls, and counts anew once it has ended", () =>
+  Effect.gen(function*() {
+    const { pass, state } = yield* start
+    state.backlogStart = 0
+    assert.deepEqual([yield* pass(298, "useful"), yield* pass(600, "none")], [false, false])
+    assert.isTrue(yield* pass(4, "useful"))
+    state.backlogStart = state.now
+    assert.deepEqual([yield* pass(2, "useful"), yield* pass(296, "useful")], [false, false])
   }))

@@ -140,15 +140,17 @@ describe("a call of onDue for the deadline 10 at the time 100", () => {
   }
 
   it.each([
-    ["moves the deadline to the future", [101, 10], 101],
-    ["moves it to a later time in the past", [11, 10], 11],
-    ["consumes a part of a backlog", [10], 10]
-  ])("makes progress if it %s", (_, next, at) => assert.deepEqual(call(() => next).outcome, [undefined, 0, 0, at]))
+    ["moves the deadline to the future", [101, 10], 101, 0],
+    ["moves it to a later time in the past", [11, 10], 11, 1],
+    ["moves it to the present", [100, 10], 100, 1],
+    ["consumes a part of a backlog", [10], 10, 1]
+  ])("makes progress if it %s", (_, next, at, reports) => {
+    assert.deepEqual(call(() => next).outcome, [undefined, 0, reports, at])
+  })
 
   it.each([
     ["leaves the deadline", () => [10, 11], "NoProgress"],
     ["moves it back", () => [9, 10], "NoProgress"],
-    ["moves it to the present", () => [100, 10], "NoProgress"],
     ["throws", fail, "OnDueFails"]
   ])("is futile if it %s", (_, onDue, kind) => assert.deepEqual<unknown>(call(onDue).outcome, [kind, 1, 1, Infinity]))
 

@@ -103,27 +103,6 @@ describe("due and onDue", () => {
     { expected: "looks like the date 2027-06-01", options: { due, onDue } }
   ])("warn once: $expected", ({ expected, options }) => Effect.map(warningsOf(add, options), assertOnly(expected)))
 
-  it.effect.each([
-    { step: 0, warnings: 1 },
-    { step: 1000, warnings: 0 }
-  ])("warn $warnings times if onDue moves the deadline by $step ms", ({ step, warnings }) =>
-    Effect.gen(function*() {
-      const log = logged()
-      const layer = layerOf(add, {
-        time: "date",
-        due: ({ rows }) => rows[0]?.at ?? Infinity,
-        onDue: (state) => ({ ...state, rows: state.rows.map(({ at }) => new Row({ title: "closed", at: at + step })) })
-      })
-      yield* Lots.use((lots) => lots.Put({ title: "open", at: 1000 })).pipe(
-        Effect.andThen(TestClock.adjust("4 minutes")),
-        Effect.provide(RaftNode.layerMemory([layer])),
-        Effect.scoped,
-        Effect.provide(log.layer)
-      )
-      assert.lengthOf(log.lines, warnings)
-      for (const line of log.lines) assert.include(line, "the deadlines of app/Lots are stuck")
-    }))
-
   it.effect.each<Options>([
     { due, onDue, time: "date" },
     { due: () => Number.MAX_SAFE_INTEGER, onDue },
