@@ -32,6 +32,14 @@ export const shutdown: ReadonlyArray<Row> = [
     test: "packages/node/test/internal/signalShutdown.test.ts"
   },
   {
+    name: "closed-pipe-ends-a-member",
+    file: "raft/ClosedPipes.ts",
+    find: "!isAlone && isInMemory !== true",
+    replace: "false",
+    removes: "keeps a member running after the reader of its log has exited",
+    test: "test/signals/closedPipes.system.test.ts"
+  },
+  {
     name: "abandoned-writer-continues",
     file: "raft/hungWrite.ts",
     find: "writer.abandon()",

@@ -1,12 +1,16 @@
-/** Tests a cluster with one node each on Node.js, Bun and Deno. */
-import { describe, it } from "@effect/vitest"
+/** Tests a cluster with one node each on Node.js, Bun and Deno, and the shutdown on Bun and Deno. */
+import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { onTestFinished } from "vitest"
 import { Authority } from "../../packages/transport/test/Certificates.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Leadership from "../fixtures/Leadership.ts"
+import { programOf } from "../fixtures/programs.ts"
 import * as Mixed from "../upgrade/MixedClients.ts"
 import * as Binaries from "./binaries.ts"
 
@@ -79,4 +83,23 @@ describe("nodes on Node, Bun and Deno", () => {
   ) {
     it.live(what, () => run({ n1: Mixed.current.launch, n2: launchBy(bun), n3: launchBy(`${deno} run -A`) }))
   }
+})
+
+describe.each([["Bun", bun, []], ["Deno", deno, ["run", "-A"]]])("on %s", (_, executable, flags) => {
+  it.each(["SIGTERM", "SIGINT"] as const)("the first %s disposes a runtime and ends the process", async (signal) => {
+    const cwd = mkdtempSync(join(tmpdir(), "signal-"))
+    onTestFinished(() => rmSync(cwd, { recursive: true }))
+    const child = spawn(executable, [...flags, programOf("piped"), "runtime"], {
+      cwd,
+      env: { ...process.env, RAFT_ID: "n1", RAFT_MEMBERS: "n1=unix:n1.sock" },
+      timeout: 30_000,
+      killSignal: "SIGKILL"
+    })
+    let log = ""
+    for (const output of [child.stdout, child.stderr]) {
+      output.on("data", (text) => /^ready$/m.test(log += text) && !child.killed && child.kill(signal))
+    }
+    const [code, endedBy] = await once(child, "close")
+    assert.deepStrictEqual([log.includes("released"), code ?? endedBy], [true, signal], log)
+  })
 })

@@ -9,6 +9,9 @@ import * as Routes from "./http/Routes.ts"
 import * as Server from "./http/Server.ts"
 import * as Webhook from "./Webhook.ts"
 
+// Keep serving if the reader of the log exits, also as a sole node.
+for (const output of [process.stdout, process.stderr]) output.on("error", () => {})
+
 Server.signalsStop.pipe(
   Layer.provide(HttpRouter.serve(Routes.layer, { disableLogger: true })),
   Layer.provide([Server.layer, Webhook.layer]),

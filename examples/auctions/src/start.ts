@@ -18,6 +18,9 @@ const nodes = [
 ]
 const webhookPort = 8400
 
+// Keep supervising if the reader of the output exits.
+for (const output of [process.stdout, process.stderr]) output.on("error", () => {})
+
 const shutdown = new AbortController()
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => shutdown.abort())
 

@@ -78,8 +78,6 @@ const listen = ({ httpPort }: Flags.Start) =>
 
 /** Runs the three nodes until all have exited. */
 export const start = Effect.fnUntraced(function*(flags: Flags.Start) {
-  // This process forwards the logs, and must outlive their reader. A process with a node does so by default.
-  process.stderr.on("error", () => {})
   const nodes = nodesOf(flags)
   const { network, processes } = yield* Effect.mapError(launch(nodes, flags.directory), ExitError.ofError)
   yield* Effect.forEach(processes, ({ child }) => child.ready, { concurrency: "unbounded" }).pipe(

@@ -60,4 +60,7 @@ const main = Effect.gen(function*() {
   )
 })
 
+// Keep serving if the reader of the log exits, also as a sole node.
+for (const output of [process.stdout, process.stderr]) output.on("error", () => {})
+
 main.pipe(Effect.scoped, Logging.provide(), NodeRuntime.runMain({ teardown: Raft.teardown }))

@@ -8,6 +8,7 @@ import type * as Scope from "effect/Scope"
 import * as Log from "../../../engine/data/Log.ts"
 import { type Member, reachable } from "../../../engine/data/membership/Membership.ts"
 import type { State } from "../../../engine/data/State.ts"
+import * as ClosedPipes from "../../../shared/ClosedPipes.ts"
 import type { PeerList } from "../../../shared/PeerList.ts"
 import type { Connection } from "../../../Transport.ts"
 import type { Current } from "../engineState.ts"
@@ -27,8 +28,10 @@ export const makeContacts = (
   initial: ReadonlyArray<Member>
 ): Contacts => {
   const guests: Array<Member> = []
-  const setMembers = ({ log, successors }: State) => {
-    const all = [...reachable(Log.membership(log)), ...successors?.members ?? [], ...guests]
+  const setMembers = ({ id: self, log, successors }: State) => {
+    const membership = Log.membership(log)
+    ClosedPipes.tolerateInCluster(self, membership, connection)
+    const all = [...reachable(membership), ...successors?.members ?? [], ...guests]
     const members = Arr.dedupeWith(all, (one, other) => one.id === other.id)
     const listed = peers && members.flatMap(({ id }) => peers.addressesOf(id).map((address) => ({ id, address })))
     return connection.setMembers(members, listed ?? initial)
