@@ -3,9 +3,12 @@
  * report is a backlog that does not end.
  */
 import * as Function from "effect/Function"
-import { backlogStartAfter, type Deadlines } from "../../machine/deadlines.ts"
+import { backlogStartAfter, type WatchedDeadlines } from "../../machine/deadlines.ts"
 
-export class CustomDeadlines implements Deadlines {
+/** `due` may scan the whole state. One extra scan in this many milliseconds is enough for the alarm. */
+const scanInterval = 1000
+
+export class CustomDeadlines implements WatchedDeadlines {
   readonly id = "the state machine"
   readonly handler = "wake"
   readonly futileCalls = 0
@@ -14,6 +17,7 @@ export class CustomDeadlines implements Deadlines {
   /** The most recent result of `due`. */
   deadline = Number.POSITIVE_INFINITY
   private backlogStart: number | undefined
+  private scannedAt = Number.NEGATIVE_INFINITY
 
   overdueAt(now: number): number {
     return Math.max(0, now - this.deadline)
@@ -23,9 +27,11 @@ export class CustomDeadlines implements Deadlines {
     return this.deadline <= now ? this.backlogStart : undefined
   }
 
-  /** Records the result of `due` after a call of `wake`, and before commands can make something else due. */
-  woke(now: number, due: number): void {
-    this.backlogStart = backlogStartAfter(this.backlogStart, now, due)
+  /** Must follow a call of `wake`, before commands can make something else due. `scan` calls `due`. */
+  woke(now: number, scan: () => number): void {
+    if (now - this.scannedAt < scanInterval) return
+    this.scannedAt = now
+    this.backlogStart = backlogStartAfter(this.backlogStart, now, scan())
     if (this.backlogStart !== undefined) this.onProblem?.()
   }
 }
