@@ -36,6 +36,7 @@ const programs: ReadonlyArray<Program> = [
   ["a check in the fiber and the scope of a request", (ready) => inFiber(Effect.scoped(ready)), "overtakes"],
   ["a script", (ready) => ready, "waits"],
   ["a script that closes a scope", Effect.scoped, "waits"],
+  ["a script that builds a layer", (ready) => Layer.build(Layer.effectDiscard(ready)), "waits"],
   ["a script and a later check", (ready) => Effect.andThen(ready, withTimeout(ready)), "waits"],
   ["a watchdog without a timeout", watchdog, "waits"],
   ["a watchdog with a timeout", (ready) => watchdog(withTimeout(ready)), "overtakes"],
@@ -63,10 +64,12 @@ it.live.each([
         assert.deepStrictEqual(Option.getOrUndefined(rows), expected === "waits" ? undefined : [{ n: 0 }], name)
       }
 
-      // A query that has waited sees the whole backlog.
-      yield* ready
-      const rows = yield* Effect.forkChild(stale(query(sql)), { startImmediately: true })
+      // A query that has waited sees the whole backlog. One timeout covers it and `Raft.ready`.
+      const isReady = yield* Deferred.make<void>()
+      const script = Effect.all([ready, Deferred.succeed(isReady, undefined), stale(query(sql))])
+      const results = yield* Effect.forkChild(Effect.timeout(script, "5 minutes"))
+      yield* Deferred.await(isReady)
       yield* Effect.retry(operator.node("n1").skipEntry!(slowEntry), Schedule.spaced(100))
-      assert.deepStrictEqual(yield* Fiber.join(rows), [{ n: backlog }])
+      assert.deepStrictEqual((yield* Fiber.join(results))[2], [{ n: backlog }])
     }).pipe(Effect.provideService(Sql.StatementTimeout, "5 minutes"), Effect.scoped)
 )
