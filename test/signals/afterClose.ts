@@ -18,10 +18,6 @@ const actions: Record<string, () => unknown> = {
     process.kill(process.pid, "SIGTERM")
   },
   writesOnce: () => process.stdout.write("a line\n"),
-  writesAndExits: async () => {
-    await setTimeout(1, process.stdout.write("a line\n"))
-    process.exit(0)
-  },
   /** The event loop never turns again. */
   awaitsWrites: async () => {
     for (;;) await new Promise((resolve) => process.stdout.write("a line\n", resolve))
