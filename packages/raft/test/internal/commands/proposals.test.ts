@@ -1,6 +1,6 @@
 /** Tests that settled commands release their resources, and the outcome of commands whose leader is lost. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Fiber } from "effect"
+import { Cause, Effect, Exit, Fiber } from "effect"
 import type { Admission } from "../../../src/internal/commands/admission.ts"
 import { split } from "../../../src/internal/commands/entryFormat.ts"
 import type { ForwardedCommand } from "../../../src/internal/commands/forwarding/forwardSender.ts"
@@ -10,6 +10,7 @@ import { PackedCommands } from "../../../src/internal/machine/packedCommands.ts"
 import { defaults } from "../../../src/RaftConfig.ts"
 import { Busy, Fatal } from "../../../src/RaftError.ts"
 import { node } from "../../fixtures/Nodes.ts"
+import * as OddCommands from "../../fixtures/OddCommands.ts"
 import { permissiveAdmission } from "../../fixtures/PermissiveAdmission.ts"
 
 const config = { ...defaults, maxRequests: 4, maxRequestBytes: 40, requestTimeout: 1000 }
@@ -23,7 +24,8 @@ const make = (
 ) => {
   const sent: Array<ForwardedCommand> = []
   const proposals = new Proposals({ ...config, ...limits }, () => {}, admission)
-  const propose = (command: string) => Effect.forkChild(proposals.propose(command), { startImmediately: true })
+  const propose = (command: Uint8Array | string) =>
+    Effect.forkChild(proposals.propose(command), { startImmediately: true })
   /** Simulates the engine appending the pending commands from index `from`. Returns their log entries. */
   const add = (now: number, from: number, term = 1) => {
     proposals.startTimeouts(now)
@@ -55,6 +57,33 @@ const tagOf = (fiber: Fiber.Fiber<unknown, unknown>): string => {
 const uniform = { isUniform: true, obstacle: () => undefined }
 
 describe("commands", () => {
+  it.effect("of the wrong type are defects of their callers, and leave the batch intact", () =>
+    Effect.gen(function*() {
+      for (const [value, problem] of [...OddCommands.rejected, ...OddCommands.wideViews]) {
+        const { add, apply, proposals, propose } = make()
+        yield* propose("a")
+        const exit = (yield* propose(value)).pollUnsafe()
+        yield* propose(new Uint8Array(0))
+        assert.isTrue(exit !== undefined && Exit.hasDies(exit), problem)
+        assert.strictEqual(exit?._tag === "Failure" && String(Cause.squash(exit.cause)), OddCommands.errorOf(problem))
+        assert.deepStrictEqual(add(0, 1).map((entry) => [...entry.subarray(1)]), [[97], []])
+        apply(1, 1, 2)
+        assert.isTrue(proposals.callers.isIdle)
+      }
+    }))
+
+  it.effect("are copied when the effect runs", () =>
+    Effect.gen(function*() {
+      const { forward, proposals, sent } = make()
+      const buffer = Uint8Array.of(1)
+      const command = proposals.propose(buffer)
+      buffer[0] = 2
+      yield* Effect.forkChild(command, { startImmediately: true })
+      OddCommands.transfer(buffer)
+      forward(0)
+      assert.deepStrictEqual(sent.map(({ payload }) => [...payload]), [[2]])
+    }))
+
   it.effect("release their slots and bytes when they settle", () =>
     Effect.gen(function*() {
       const { add, apply, proposals, propose } = make()

@@ -82,7 +82,8 @@ class OpenResponse {
 
   #write(chunk: Uint8Array): Effect.Effect<void> {
     if (chunk.length === 0) return Effect.void
-    this.#buffered.push(chunk)
+    // Copy the chunk, because the stream may reuse its buffer. The `slice` of a `Buffer` would not copy.
+    this.#buffered.push(Uint8Array.prototype.slice.call(chunk))
     this.#bytes += chunk.length
     if (this.#bytes >= this.#chunkBytes) this.#isWritable.closeUnsafe()
     this.#isReadable.openUnsafe()

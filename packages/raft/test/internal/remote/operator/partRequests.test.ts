@@ -34,6 +34,15 @@ it.effect("a slow and large response arrives whole, and the part handles the req
     assert.strictEqual(calls, 1)
   })))
 
+it.effect("a part may reuse one buffer for all chunks of a response", () =>
+  seeded(Effect.gen(function*() {
+    const buffer = Buffer.alloc(2)
+    const { request } = yield* start(() =>
+      Stream.flatMap(Stream.make("a", "b", "c"), (letter) => Stream.sync(() => buffer.fill(letter)))
+    )
+    assert.strictEqual(yield* run(textOf(request("test/Words", null))), "aabbcc")
+  })))
+
 it.effect("an error follows the bytes before it, and leaves the node running", () =>
   seeded(Effect.gen(function*() {
     const { leader, request } = yield* start((json) => {
