@@ -81,7 +81,7 @@ describe("commands", () => {
       yield* Effect.forkChild(command, { startImmediately: true })
       OddCommands.transfer(buffer)
       forward(0)
-      assert.deepStrictEqual(sent.map(({ payload }) => [...payload]), [[2]])
+      assert.deepStrictEqual(sent.map(({ payload }) => payload), [Uint8Array.of(2)])
     }))
 
   it.effect("release their slots and bytes when they settle", () =>
