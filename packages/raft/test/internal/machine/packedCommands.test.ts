@@ -54,7 +54,7 @@ const rare = ["[\"Add\",{\"by\":1,\"more\":2}]", "[\"Add\",{\"by\":1.5}]", "[\"R
 const run = Effect.fnUntraced(
   function*(machine: StateMachine["Service"], entries: Entries.Entries, random: SeededRandom) {
     const node = new SessionStateMachine({
-      ...fromStateMachine(machine),
+      ...yield* fromStateMachine(machine),
       sessionTable: new SessionTable(),
       forwarding: noForwarding,
       queryTime: { advance: () => {}, now: 0, setDue: () => {} },

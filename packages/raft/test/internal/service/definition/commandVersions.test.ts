@@ -35,6 +35,6 @@ it.effect("the methods of a class instance serve as handlers", () =>
 
 it.effect("the replay check sees the source text of a method", () =>
   Effect.gen(function*() {
-    const sources = fromStateMachine(yield* makeMachine).typed?.trace.sources
+    const sources = (yield* fromStateMachine(yield* makeMachine)).typed?.trace.sources
     assert.include(sources?.get("app/Counter.Add@2"), "this.Next(state)")
   }))

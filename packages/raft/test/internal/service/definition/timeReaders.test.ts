@@ -32,7 +32,7 @@ it.effect.each<{ reader: string; own: Partial<typeof handlers>; ticks: boolean; 
     Effect.gen(function*() {
       const layers = [layerOf("Offers", dates), Locks.layer, Auctions.toLayer(initial, { ...timeless, ...own })]
       for (const order of [layers, layers.toReversed()]) {
-        const { readsTime, times } = fromStateMachine(yield* Replicated.describe(order).machine).typed!
+        const { readsTime, times } = (yield* fromStateMachine(yield* Replicated.describe(order).machine)).typed!
         assert.strictEqual(readsTime, ticks)
         const logged = times.choose([], { agreed: [], common: [], hasLevel3: true, isEnabled: () => true })
         assert.deepStrictEqual(logged, stores ? ["app/Auctions+cluster"] : [])

@@ -1,0 +1,141 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Cause, Effect, Exit, Ref, Stream } from "effect"
+import { StateMachine } from "effect-raft"
+
+const commands = (...values: ReadonlyArray<number>) =>
+  values.map((value, at) => ({ position: { term: 1, index: at + 1 }, payload: Uint8Array.of(value) }))
+
+const bytesOf = (stream: Stream.Stream<Uint8Array>) =>
+  Effect.map(Stream.runCollect(stream), (chunks) => chunks.flatMap((chunk) => [...chunk]))
+
+describe("make", () => {
+  it.effect.each(["make", "makeBatched"] as const)(
+    "calls the methods of the object itself (%s)",
+    (name) =>
+      Effect.gen(function*() {
+        class Sum {
+          #sum = 0
+          add({ payload }: StateMachine.Command) {
+            return this.#sum += payload[0]!
+          }
+          read() {
+            return this.#sum
+          }
+          snapshot() {
+            return Uint8Array.of(this.#sum)
+          }
+          restore([sum]: Uint8Array) {
+            this.#sum = sum!
+          }
+          keep() {
+            return { form: `${this.#sum}`, bytes: () => [] }
+          }
+        }
+        class Single extends Sum {
+          apply(command: StateMachine.Command) {
+            return this.add(command)
+          }
+        }
+        class Batched extends Sum {
+          apply(batch: ReadonlyArray<StateMachine.Command>) {
+            return batch.map((command) => this.add(command))
+          }
+        }
+        const machine = name === "make" ? StateMachine.make(new Single()) : StateMachine.makeBatched(new Batched())
+        yield* machine.restore(Stream.make(Uint8Array.of(10)))
+        assert.deepStrictEqual(yield* machine.apply(commands(1, 2)), [11, 13])
+        const snapshot = yield* Effect.flatMap(machine.snapshot, bytesOf)
+        assert.deepStrictEqual([yield* machine.read("sum", 2), snapshot, machine.keep?.()?.form], [13, [13], "13"])
+      })
+  )
+
+  it.effect("applies nothing after an unsupported command", () =>
+    Effect.gen(function*() {
+      const seen: Array<number> = []
+      const unsupported = new StateMachine.CommandUnsupported({ detail: "upgrade" })
+      const machine = StateMachine.make({
+        apply: ({ payload: [value] }) => value === 0 ? unsupported : seen.push(value!),
+        read: () => {}
+      })
+      assert.deepStrictEqual([yield* machine.apply(commands(1, 0, 2)), seen], [[1, unsupported], [1]])
+    }))
+
+  it.effect("passes the cluster time to a query", () =>
+    Effect.gen(function*() {
+      const machine = StateMachine.make({ apply: () => {}, read: (_query, applied, now) => [applied, now] })
+      assert.deepStrictEqual(yield* machine.read("time", 4, 900), [4, 900])
+    }))
+})
+
+describe("the snapshot of make", () => {
+  const machineWith = (state: Uint8Array, snapshot: () => Uint8Array | Iterable<Uint8Array>) =>
+    StateMachine.make({ apply: () => state.fill(9), read: () => {}, snapshot, restore: () => {} })
+
+  const copied: Record<string, (state: Uint8Array) => () => Uint8Array | Iterable<Uint8Array>> = {
+    "the live buffer": (state) => () => state,
+    "an array of views": (state) => () => [state.subarray(0, 1), state.subarray(1)],
+    "a generator function that refills one chunk": (state) =>
+      function*() {
+        const chunk = new Uint8Array(1)
+        for (const byte of state) yield chunk.fill(byte)
+      }
+  }
+
+  it.effect.each(Object.keys(copied))("excludes later commands if it is %s", (name) =>
+    Effect.gen(function*() {
+      const state = Uint8Array.of(1, 2, 3)
+      const machine = machineWith(state, copied[name]!(state))
+      const stream = yield* machine.snapshot
+      yield* machine.apply(commands(0))
+      assert.deepStrictEqual(yield* bytesOf(stream), [1, 2, 3])
+    }))
+
+  it.effect("reads any other iterable lazily, and closes it if it is abandoned", () =>
+    Effect.gen(function*() {
+      const events: Array<string> = []
+      function* chunks() {
+        try {
+          for (;;) yield Uint8Array.of(events.push("chunk"))
+        } finally {
+          events.push("closed")
+        }
+      }
+      const stream = yield* machineWith(new Uint8Array(0), () => chunks()).snapshot
+      assert.deepStrictEqual(events, [])
+      yield* Stream.runHead(stream)
+      assert.deepStrictEqual(events, ["chunk", "closed"])
+    }))
+
+  it.effect.each([
+    { name: "a promise", result: Promise.resolve(Uint8Array.of(1)) },
+    { name: "a string", result: "[]" },
+    { name: "an array of strings", result: ["[]"] }
+  ])("fails with advice if it is $name", ({ result }) =>
+    Effect.gen(function*() {
+      const machine = machineWith(new Uint8Array(0), () => result as never)
+      const exit = yield* Effect.exit(Effect.flatMap(machine.snapshot, bytesOf))
+      assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", "must return a Uint8Array")
+    }))
+})
+
+describe("the restore of make", () => {
+  const restore = (restore: (bytes: Uint8Array) => void) =>
+    StateMachine.make({ apply: () => {}, read: () => {}, restore }).restore(Stream.make(Uint8Array.of(7)))
+
+  it.effect("is awaited if it returns a promise, and run if it returns an effect", () =>
+    Effect.gen(function*() {
+      let state = 0
+      yield* restore(async ([value]) => void (state = await Promise.resolve(value!).then((each) => each + 1)))
+      const ref = yield* Ref.make(0)
+      yield* restore(([value]) => Ref.set(ref, value!))
+      assert.deepStrictEqual([state, yield* Ref.get(ref)], [8, 7])
+    }))
+
+  it.effect("dies with the reason of a rejected promise", () =>
+    Effect.gen(function*() {
+      const unsupported = new StateMachine.SnapshotUnsupported({ detail: "upgrade" })
+      assert.deepStrictEqual(yield* Effect.exit(restore(() => Promise.reject(unsupported))), Exit.die(unsupported))
+    }))
+
+  it.effect("may return a state that is a failed exit", () => restore(() => Exit.fail("the last run failed")))
+})

@@ -1,0 +1,255 @@
+/** Most tests run a node with a state machine that has the whole log, or is a part with or without an apply queue. */
+import { assert, describe, it } from "@effect/vitest"
+import { Cause, Context, Effect, Latch, Layer, Logger, Stream } from "effect"
+import { Locks, MemoryNetwork, MemoryStorage, Part, Raft, RaftConfig, Replicated, StateMachine } from "effect-raft"
+import * as BorrowedPayloads from "effect-raft/shared/BorrowedPayloads"
+import { Failed, Storage, StorageError } from "effect-raft/Storage"
+import { TestClock } from "effect/testing"
+import * as CustomMachine from "../../../src/internal/machine/customMachine.ts"
+import { settle } from "../../fixtures/VirtualTime.ts"
+
+type Machine = StateMachine.StateMachine["Service"]
+
+class Access extends Context.Service<Access, Part.Access>()("test/Access") {}
+
+const forms = ["whole", "lone part", "queued part"] as const
+
+const nodeOf = (form: typeof forms[number], machine: Machine) => {
+  const options = { id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }
+  if (form === "whole") {
+    const node = Layer.provide(Raft.layer(options), Layer.succeed(StateMachine.StateMachine, machine))
+    return Layer.provideMerge(Layer.effect(Access, Raft.Raft), node)
+  }
+  const open = Effect.succeed({ machine, connect: (client: Part.Access) => Effect.succeed({ client }) })
+  const part = Part.make({ id: "test/Part", provides: Access, open })
+  return form === "lone part" ? part(options) : Replicated.node([Locks.layer, part], options)
+}
+
+const start = Effect.fnUntraced(function*(
+  form: typeof forms[number],
+  machine: Machine,
+  { disk = MemoryStorage.makeDisk(), wrap = (storage: Storage["Service"]) => storage } = {}
+) {
+  const warnings: Array<string> = []
+  const services = yield* Layer.build(Layer.provide(nodeOf(form, machine), [
+    Layer.effect(Storage, Effect.map(MemoryStorage.make(disk), wrap)),
+    Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer()),
+    RaftConfig.layer({ shutdownTimeout: 0, requestTimeout: 100_000 }),
+    Logger.layer([Logger.make(({ logLevel, message }) => logLevel === "Warn" && warnings.push(String(message)))])
+  ]))
+  const raft = Context.get(services, Raft.Raft)
+  const access = Context.get(services, Access)
+  const propose = (...commands: ReadonlyArray<string>) =>
+    settle(Effect.forEach(commands, (command) => access.propose(command), { concurrency: "unbounded" }), 10)
+  const alarms = Effect.map(raft.status, ({ alarms = [] }) => alarms.map(({ kind, message }) => `${kind}: ${message}`))
+  return { access, alarms, propose, raft, warnings }
+})
+
+const empty: Machine = {
+  apply: (commands) => Effect.succeed(commands.map(() => undefined)),
+  read: () => Effect.void,
+  snapshot: Effect.succeed(Stream.make(Uint8Array.of(1))),
+  restore: (chunks) => Stream.runDrain(chunks)
+}
+
+const replying = (reply: (command: StateMachine.Command) => unknown): Machine => ({
+  ...empty,
+  apply: (commands) => Effect.sync(() => commands.map(reply))
+})
+
+describe.each(forms)("a state machine (%s)", (form) => {
+  it.effect("may overwrite and transfer each payload without changing the log", () =>
+    Effect.gen(function*() {
+      const disk = MemoryStorage.makeDisk()
+      const seen: Array<string> = []
+      const machine = replying(({ payload }) => {
+        seen.push(new TextDecoder().decode(payload.buffer))
+        structuredClone(payload.fill(0), { transfer: [payload.buffer as ArrayBuffer] })
+      })
+      for (const commands of [["a", "bc"], ["d"]]) {
+        yield* Effect.scoped(Effect.flatMap(start(form, machine, { disk }), ({ propose }) => propose(...commands)))
+      }
+      assert.deepStrictEqual(seen, ["a", "bc", "a", "bc", "d"])
+    }))
+
+  it.effect("gets views of the log if it has declared that it only borrows them", () =>
+    Effect.gen(function*() {
+      const machine = replying(({ payload }) => payload.buffer.byteLength > payload.length)
+      const { propose } = yield* start(form, BorrowedPayloads.suffice.attach(machine, true))
+      assert.deepStrictEqual(yield* propose("a", "b"), [true, true])
+    }))
+
+  it.effect("may be an instance of a class", () =>
+    Effect.gen(function*() {
+      class Count {
+        #count = 0
+        apply(commands: ReadonlyArray<StateMachine.Command>) {
+          return Effect.sync(() => commands.map(() => ++this.#count))
+        }
+        read() {
+          return Effect.succeed(this.#count)
+        }
+        get snapshot() {
+          return Effect.succeed(Stream.make(Uint8Array.of(this.#count)))
+        }
+        restore<E>(chunks: Stream.Stream<Uint8Array, E>) {
+          return Stream.runForEach(chunks, ([count]) => Effect.sync(() => this.#count = count!))
+        }
+        get unrelated() {
+          return assert.fail("the node has read a getter that is not its own")
+        }
+      }
+      const disk = MemoryStorage.makeDisk()
+      yield* Effect.scoped(Effect.gen(function*() {
+        const { propose, raft } = yield* start(form, new Count(), { disk })
+        yield* propose("a", "b")
+        yield* settle(raft.snapshot)
+      }))
+      const { access, propose } = yield* start(form, new Count(), { disk })
+      assert.deepStrictEqual([yield* propose("c"), yield* settle(access.read("count"))], [[3], 3])
+    }))
+
+  it.effect.each([
+    { name: "a promise that never settles", reply: new Promise(() => {}), warnings: 1 },
+    { name: "an effect", reply: Effect.sync(() => {}), warnings: 1 },
+    { name: "a generator", reply: (function*() {})(), warnings: 1 },
+    { name: "a wrapped promise", reply: { popped: new Promise(() => {}) }, warnings: 0 },
+    { name: "a tagged error", reply: new StateMachine.SnapshotUnavailable({ reason: "a reply" }), warnings: 0 }
+  ])("may reply with $name, which causes $warnings warnings", ({ reply, warnings: count }) =>
+    Effect.gen(function*() {
+      const { propose, warnings } = yield* start(form, replying(() => reply))
+      for (const command of ["a", "b"]) assert.strictEqual((yield* propose(command))[0], reply)
+      assert.lengthOf(warnings, count)
+      for (const warning of warnings) assert.include(warning, "implement the `StateMachine` service directly")
+    }))
+
+  it.effect("has each snapshot stream closed, although the storage does not read it", () =>
+    Effect.gen(function*() {
+      const views = { opened: 0, closed: 0 }
+      const snapshot = Effect.sync(() => {
+        views.opened++
+        return Stream.ensuring(Stream.make(Uint8Array.of(1)), Effect.sync(() => views.closed++))
+      })
+      const takeSnapshot = () =>
+        Effect.fail(
+          new StorageError({ reason: new Failed({ operation: "create", path: "snapshot", cause: "no room" }) })
+        )
+      const wrap = (storage: Storage["Service"]) => ({ ...storage, takeSnapshot })
+      const { propose, raft } = yield* start(form, { ...empty, snapshot }, { wrap })
+      yield* propose("a")
+      yield* settle(Effect.flip(raft.snapshot), 100)
+      assert.isAbove(views.opened, 0)
+      assert.strictEqual(views.closed, views.opened)
+    }))
+
+  it.effect.each([
+    { hangs: "apply", text: /has not finished entry \d+ within 30 seconds, and its later commands/ },
+    { hangs: "read", text: /has not finished a query/ },
+    { hangs: "snapshot", text: /has not finished its `snapshot` effect/ },
+    { hangs: "stream", text: /the next chunk of its snapshot within 30 seconds, and the log is not compacted/ }
+  ])("raises an alarm for as long as its $hangs hangs", ({ hangs, text }) =>
+    Effect.gen(function*() {
+      const latch = Latch.makeUnsafe(true)
+      const during = <A>(call: string, effect: Effect.Effect<A>) => call === hangs ? latch.whenOpen(effect) : effect
+      const { access, alarms, propose, raft } = yield* start(form, {
+        ...empty,
+        apply: (commands) => during("apply", empty.apply(commands)),
+        read: () => during("read", Effect.void),
+        snapshot: during(
+          "snapshot",
+          Effect.succeed(Stream.fromEffect(during("stream", Effect.succeed(Uint8Array.of(1)))))
+        )
+      })
+      yield* propose("a")
+      yield* latch.close
+      yield* Effect.forkChild(Effect.all([access.propose("b"), access.read("all"), raft.snapshot]))
+      yield* TestClock.adjust(29_000)
+      assert.deepStrictEqual(yield* alarms, [])
+      yield* TestClock.adjust(3000)
+      assert.match((yield* alarms).join(), new RegExp(`^stuck: .*${text.source}`))
+      yield* latch.open
+      yield* TestClock.adjust(1000)
+      assert.deepStrictEqual(yield* alarms, [])
+    }))
+
+  it.effect("raises an alarm if its restore stops reading, but not while it reads slowly", () =>
+    Effect.gen(function*() {
+      const disk = MemoryStorage.makeDisk()
+      const snapshot = Effect.succeed(Stream.make(new Uint8Array(3)))
+      yield* Effect.scoped(Effect.gen(function*() {
+        const { propose, raft } = yield* start(form, { ...empty, snapshot }, { disk })
+        yield* propose("a")
+        yield* settle(raft.snapshot)
+      }))
+      const wrap = (storage: Storage["Service"]): Storage["Service"] => ({
+        ...storage,
+        readSnapshot: (...range) => Effect.delay(storage.readSnapshot(...range), 40_000)
+      })
+      const isRead = Latch.makeUnsafe()
+      const restore: Machine["restore"] = (chunks) =>
+        Stream.runForEach(chunks, () => Effect.sleep(20_000)).pipe(
+          Effect.andThen(isRead.open),
+          Effect.andThen(Effect.never)
+        )
+      const { alarms } = yield* start(form, { ...empty, restore }, { disk, wrap })
+      while (!isRead.isOpen()) {
+        yield* TestClock.adjust(5000)
+        assert.deepStrictEqual(yield* alarms, [])
+      }
+      yield* TestClock.adjust(31_000)
+      assert.match((yield* alarms).join(), /^stuck: .*has not finished a step of restoring a snapshot/)
+    }))
+})
+
+describe("the replies to a batch", () => {
+  const batch = [1, 2, 3].map((index) => ({ position: { term: 1, index }, payload: new Uint8Array(0) }))
+  const applyWith = (replies: unknown) =>
+    Effect.flatMap(
+      CustomMachine.adopt({ ...empty, apply: () => Effect.succeed(replies as never) }, undefined),
+      ({ machine }) => machine.apply(batch)
+    )
+
+  it.effect("end at the first unsupported command, with a warning if the state machine has continued", () =>
+    Effect.gen(function*() {
+      const unsupported = new StateMachine.CommandUnsupported({ detail: "upgrade this node" })
+      const lines: Array<unknown> = []
+      const logged = Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))]))
+      assert.deepStrictEqual([yield* logged(applyWith([1, unsupported])), lines], [[1, unsupported], []])
+      assert.deepStrictEqual(yield* logged(applyWith([1, unsupported, 3])), [1, unsupported])
+      assert.include(lines.join(), "has continued after a command that it does not support")
+    }))
+
+  it.effect("are not changed if the state machine reuses its array", () =>
+    Effect.gen(function*() {
+      const own = [1, 2, 3]
+      const replies = yield* applyWith(own)
+      own.length = 0
+      assert.deepStrictEqual(replies, [1, 2, 3])
+    }))
+
+  it.effect("must not be a promise", () =>
+    Effect.gen(function*() {
+      const cause = yield* Effect.flip(Effect.sandbox(applyWith(Promise.resolve([1, 2, 3]))))
+      assert.include(Cause.pretty(cause), "To apply asynchronously")
+    }))
+})
+
+describe("the timers of a state machine", () => {
+  const functions = { apply: () => {}, read: () => {}, due: () => Number.POSITIVE_INFINITY, wake: () => {} }
+
+  it.effect("cause a warning if `make` has omitted them, unless they were added to its result", () =>
+    Effect.gen(function*() {
+      const { due, wake } = functions
+      assert.include((yield* start("whole", StateMachine.make(functions))).warnings.join(), "`wake` is never called")
+      assert.deepStrictEqual((yield* start("whole", { ...StateMachine.make(functions), due, wake })).warnings, [])
+    }))
+
+  it.effect("cause one warning if `wake` is asynchronous", () =>
+    Effect.gen(function*() {
+      const { propose, warnings } = yield* start("whole", { ...empty, due: () => 0, wake: (async () => {}) as never })
+      yield* propose("a")
+      yield* TestClock.adjust(5000)
+      assert.lengthOf(warnings, 1)
+      assert.include(warnings[0], "Finish them before `wake` returns")
+    }))
+})
