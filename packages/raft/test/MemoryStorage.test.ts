@@ -1,9 +1,10 @@
 import * as StorageTest from "@effect-raft/testing/StorageTest"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Deferred, Effect, Fiber, Layer } from "effect"
+import { Context, Deferred, Effect, Fiber, Layer, Stream } from "effect"
 import { Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
+import { crc32 } from "effect-raft/shared/Checksum"
 import { Storage } from "effect-raft/Storage"
 
 StorageTest.suite("MemoryStorage", Effect.sync(() => MemoryStorage.layerDisk(MemoryStorage.makeDisk())))
@@ -114,5 +115,27 @@ describe("an in-memory disk", () => {
 
       assert.match(`${defect}`, /entries start at 2, but the log ends at 0/)
       assert.strictEqual(disk.recovered.hardState.term, 0)
+    }))
+})
+
+describe("a stream that refills one buffer", () => {
+  const refilled = Stream.suspend(() => {
+    const buffer = Buffer.alloc(2)
+    return Stream.map(Stream.fromIterable([1, 2], { chunkSize: 1 }), (byte) => buffer.fill(byte))
+  })
+  const opened = Effect.tap(MemoryStorage.make(MemoryStorage.makeDisk()), (storage) => storage.open(identity))
+
+  it.effect("is stored as a snapshot of all its chunks", () =>
+    Effect.gen(function*() {
+      const taken = yield* (yield* opened).takeSnapshot(1, refilled)
+      assert.deepStrictEqual(taken, { size: 4, checksum: crc32(Uint8Array.of(1, 1, 2, 2)) })
+    }))
+
+  it.effect("is stored as a file, which its reader cannot change", () =>
+    Effect.gen(function*() {
+      const files = (yield* opened).files!
+      yield* files.write("a", refilled)
+      for (const chunk of yield* Stream.runCollect(files.read("a"))) chunk.fill(9)
+      assert.deepStrictEqual(yield* Stream.runCollect(files.read("a")), [Uint8Array.of(1, 1), Uint8Array.of(2, 2)])
     }))
 })
