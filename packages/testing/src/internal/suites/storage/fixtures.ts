@@ -2,6 +2,7 @@
 import { assert } from "@effect/vitest"
 import type { Log, State } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
+import * as BoundAdapters from "effect-raft/shared/BoundAdapters"
 import { type Identity, type Loaded, Storage, type StorageError, type StorageWrite } from "effect-raft/Storage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -56,7 +57,7 @@ export const withStorage = <E, A, E2>(
   Effect.scoped(Effect.gen(function*() {
     const storage = Context.get(yield* Layer.build(Layer.fresh(layer)), Storage)
     const loaded = yield* storage.open(self)
-    return yield* use({ ...storage, loaded })
+    return yield* use({ ...BoundAdapters.storage(storage), loaded })
   }))
 
 export const load = <E>(layer: Layer.Layer<Storage, E>) => withStorage(layer, ({ loaded }) => Effect.succeed(loaded))
