@@ -4,6 +4,7 @@ import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { dirname, join } from "node:path"
 import { partnersSince, releasesSince, results, unpack } from "../released/Release.ts"
 import { installCurrent } from "./CurrentPackages.ts"
+import { shareIfUnchanged } from "./SharedDeclarations.ts"
 import { compare } from "./Surface.ts"
 
 /** New members of literal unions, which older applications must tolerate. */
@@ -64,6 +65,13 @@ const acceptedBefore070 = [
   /@effect-raft\/stores: (?:Services cannot be read|layerStores cannot be used) as before\. .*'IdTaken'/
 ]
 
+/**
+ * TypeScript relates two unresolved conditional types only if the types after `extends` are identical. In `List`, that
+ * type contains `NodeLayer`, so even a compatible change to a type that it mentions would be reported. The file imports
+ * nothing else, and `NodeLayer` is compared as an export of `Replicated`.
+ */
+const serviceList = "node_modules/effect-raft/dist/shared/ServiceList.d.ts"
+
 const work = join(results, "compatible", "exports")
 
 /** The path and contents of each declaration file of the packages in a folder. */
@@ -102,6 +110,7 @@ describe("exports", () => {
         )
       )
     }
+    shareIfUnchanged(serviceList, old, current)
     const packages = globSync("{effect-raft,@effect-raft/*}", { cwd: join(old, "node_modules") })
     assert.isAtLeast(packages.length, 5)
     const problems = compare(packages, old, current, join(work, release, "packages"))
@@ -138,5 +147,27 @@ describe("exports", () => {
       `sample/Shop: sell cannot be used as before. ${price}`,
       "sample/Shop no longer exports Customer"
     ])
+  })
+
+  it("that use a shared conditional type are still reported if they or that type change", () => {
+    const files = {
+      "Item.d.ts": "export declare class Item { next(): Item; name: string }",
+      "List.d.ts": `
+        import type { Item } from "./Item.js"
+        export type List<A> = [A] extends [Item] ? ReadonlyArray<A> : never`,
+      "Shop.d.ts": `
+        import type { List } from "./List.js"
+        export declare const buy: <A>(list: List<A>) => string`
+    }
+    const old = sample("shared-old", files)
+    const changedBy = (file: keyof typeof files, from: string, to: string) => {
+      const now = sample("shared-now", { ...files, [file]: files[file].replace(from, to) })
+      shareIfUnchanged("node_modules/sample/dist/List.d.ts", old, now)
+      return compare(["sample"], old, now, join(work, "shared")).map((problem) => problem.split(" cannot")[0])
+    }
+    assert.deepStrictEqual(changedBy("Item.d.ts", "name: string", "name: string; price?: number"), [])
+    assert.include(changedBy("Item.d.ts", "string", "number"), "sample/Item: Item")
+    assert.include(changedBy("List.d.ts", "ReadonlyArray", "Array"), "sample/Shop: buy")
+    assert.include(changedBy("Shop.d.ts", "string", "number"), "sample/Shop: buy")
   })
 })
