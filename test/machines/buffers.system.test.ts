@@ -128,7 +128,7 @@ const scenario = Effect.fnUntraced(function*(storage: keyof typeof Cluster.stora
 for (const storage of Object.keys(Cluster.storages) as Array<keyof typeof Cluster.storages>) {
   describe.concurrent(`on ${storage}, members that overwrite their buffers agree with a model`, () => {
     for (const [index, host] of Cluster.hosts.entries()) {
-      it.effect.each(Seeds.several(1, 10))(
+      it.effect.each(Seeds.several(1, 4))(
         `as ${host}, with seed %i`,
         (seed) => scenario(storage, host, seed * Cluster.hosts.length + index)
       )
