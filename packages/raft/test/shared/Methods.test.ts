@@ -13,13 +13,13 @@ class Base {
 }
 
 describe("Methods.bind", () => {
-  it("keeps inherited methods working after a spread", () => {
+  it("keeps inherited methods working in a copy", () => {
     class Derived extends Base {
       override add() {
         return 10 * super.add()
       }
     }
-    const { add } = { ...Methods.bind(new Derived()) }
+    const { add } = Object.assign({}, Methods.bind(new Derived()))
     assert.deepStrictEqual([add(), add()], [10, 20])
   })
 

@@ -63,13 +63,21 @@ describe.each(forms)("a state machine (%s)", (form) => {
       const disk = MemoryStorage.makeDisk()
       const seen: Array<string> = []
       const machine = replying(({ payload }) => {
-        seen.push(new TextDecoder().decode(payload.buffer))
+        seen.push(new TextDecoder().decode(new Uint8Array(payload.buffer)))
         structuredClone(payload.fill(0), { transfer: [payload.buffer as ArrayBuffer] })
       })
       for (const commands of [["a", "bc"], ["d"]]) {
         yield* Effect.scoped(Effect.flatMap(start(form, machine, { disk }), ({ propose }) => propose(...commands)))
       }
       assert.deepStrictEqual(seen, ["a", "bc", "a", "bc", "d"])
+    }))
+
+  it.effect("may overwrite the commands of its admission check", () =>
+    Effect.gen(function*() {
+      const overwrite = (command: Uint8Array | string) => void (typeof command === "string" || command.fill(0))
+      const checkFor = () => ({ isUniform: false, obstacle: overwrite, fallback: overwrite })
+      const { propose } = yield* start(form, { ...replying(({ payload }) => payload[0]), checkFor })
+      assert.deepStrictEqual(yield* propose("a", "b"), [97, 98])
     }))
 
   it.effect("gets views of the log if it has declared that it only borrows them", () =>
