@@ -90,6 +90,16 @@ describe("the snapshot of make", () => {
       assert.deepStrictEqual(yield* bytesOf(stream), [1, 2, 3])
     }))
 
+  it.effect("copies many small chunks without yielding after each", () =>
+    Effect.gen(function*() {
+      let turns = 0
+      yield* Effect.forkChild(Effect.forever(Effect.map(Effect.yieldNow, () => turns++), { disableYield: true }))
+      const chunks = Array.from({ length: 20_000 }, (_, at) => Uint8Array.of(at))
+      const stream = yield* machineWith(new Uint8Array(0), () => chunks).snapshot
+      assert.isBelow(turns, 20)
+      assert.deepStrictEqual(yield* bytesOf(stream), chunks.map(([byte]) => byte))
+    }))
+
   it.effect("reads any other iterable lazily, and closes it if it is abandoned", () =>
     Effect.gen(function*() {
       const events: Array<string> = []
@@ -108,6 +118,8 @@ describe("the snapshot of make", () => {
 
   it.effect.each([
     { name: "a promise", result: Promise.resolve(Uint8Array.of(1)) },
+    { name: "an array of wider numbers", result: Uint32Array.of(70_000) },
+    { name: "an array of such arrays", result: [Uint32Array.of(70_000)] },
     { name: "a string", result: "[]" },
     { name: "an array of strings", result: ["[]"] }
   ])("fails with advice if it is $name", ({ result }) =>
@@ -135,6 +147,11 @@ describe("the restore of make", () => {
     Effect.gen(function*() {
       const unsupported = new StateMachine.SnapshotUnsupported({ detail: "upgrade" })
       assert.deepStrictEqual(yield* Effect.exit(restore(() => Promise.reject(unsupported))), Exit.die(unsupported))
+    }))
+
+  it.effect("dies if it is a generator function, whose body would never run", () =>
+    Effect.gen(function*() {
+      assert.include(Cause.pretty(yield* Effect.flip(Effect.sandbox(restore(function*() {})))), "generator")
     }))
 
   it.effect("may return a state that is a failed exit", () => restore(() => Exit.fail("the last run failed")))

@@ -12,6 +12,12 @@ export const concat = (chunks: ReadonlyArray<Uint8Array>): Uint8Array<ArrayBuffe
   return whole
 }
 
+/** Whether a value is a typed array of any realm with one byte per item, such as a `Buffer` or an `Int8Array`. */
+export const isByteView = (value: unknown): value is Uint8Array => Text.isBytes(value) && value.BYTES_PER_ELEMENT === 1
+
+/** Copies bytes into a buffer of their own. A `Buffer` stays one, although its own `slice` would share the memory. */
+export const copy = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.call(bytes)
+
 /** The maximum number of UTF-8 bytes per UTF-16 code unit. */
 export const maxBytesPerChar = 3
 

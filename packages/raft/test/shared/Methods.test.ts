@@ -32,6 +32,13 @@ describe("Methods.bind", () => {
     assert.deepStrictEqual([bound.count, bound.label], [1, "new"])
   })
 
+  it("calls a method that has been replaced since, as by a spy", () => {
+    const original = new Base()
+    const { add } = Methods.bind(original)
+    original.add = () => -1
+    assert.strictEqual(add(), -1)
+  })
+
   it("keeps what is attached to the object and its functions", () => {
     const key = Symbol()
     const bound = Methods.bind({ [key]: 1, open: Object.assign(() => {}, { [key]: 2 }) })

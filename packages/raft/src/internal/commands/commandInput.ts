@@ -4,13 +4,11 @@
  * The compiler misses the `any` of `JSON.parse`, and a byte array whose buffer has moved to a worker. Unchecked, such a
  * value would become an empty command, or corrupt the buffer that it shares with the other commands of its batch.
  */
+import { isByteView } from "../../shared/Bytes.ts"
 import * as Text from "../../shared/Text.ts"
 
 const invalid = (problem: string): TypeError =>
   new TypeError(`a command must be a string or a Uint8Array, but ${problem}`)
-
-/** Whether a value is a typed array of any realm with one byte per item, such as a `Buffer` or an `Int8Array`. */
-const isByteView = (value: unknown): value is Uint8Array => Text.isBytes(value) && value.BYTES_PER_ELEMENT === 1
 
 const isByte = (item: unknown): boolean => typeof item === "number" && item === (item & 0xff)
 

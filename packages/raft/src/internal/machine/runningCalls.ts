@@ -20,16 +20,19 @@ interface Slot {
 
 export class RunningCalls {
   readonly #part: string | undefined
+  readonly #isWatched: boolean
   readonly #slots = new Set<Slot>()
 
-  constructor(part: string | undefined) {
+  /** `isWatched` is false if the state machine reports stuck entries itself. */
+  constructor(part: string | undefined, isWatched: boolean) {
     this.#part = part
+    this.#isWatched = isWatched
   }
 
   readonly all = (): ReadonlyArray<RunningCall> => [...this.#slots].flatMap(({ call }) => call ?? [])
 
   watch<A, E>(call: Effect.Effect<A, E>, work: string): Effect.Effect<A, E> {
-    return Eager.hasSucceeded(call) ? call : this.#during(() => call, work, true)
+    return !this.#isWatched || Eager.hasSucceeded(call) ? call : this.#during(() => call, work, true)
   }
 
   /** A large snapshot takes long, so each of its chunks counts as a call. */

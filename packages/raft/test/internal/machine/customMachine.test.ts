@@ -87,6 +87,56 @@ describe.each(forms)("a state machine (%s)", (form) => {
       assert.deepStrictEqual(yield* propose("a", "b"), [true, true])
     }))
 
+  it.effect.each([
+    { name: "throws before it returns an effect", read: () => Effect.succeed(JSON.parse("{")), text: "SyntaxError" },
+    { name: "is an async function", read: (async () => {}) as never, text: "`read` must return an effect" }
+  ])("fails only the query if `read` $name", ({ read, text }) =>
+    Effect.gen(function*() {
+      const { access, propose } = yield* start(form, { ...replying(() => "applied"), read })
+      assert.include(Cause.pretty(yield* settle(Effect.flip(Effect.sandbox(access.read("all"))), 10)), text)
+      assert.deepStrictEqual(yield* propose("a"), ["applied"])
+    }))
+
+  it.effect("may be a proxy that has no keys", () =>
+    Effect.gen(function*() {
+      const machine = replying(() => "applied")
+      const { propose } = yield* start(form, new Proxy({} as Machine, { get: (_, key) => Reflect.get(machine, key) }))
+      assert.deepStrictEqual(yield* propose("a"), ["applied"])
+    }))
+
+  it.effect("may transfer the chunks of a restore, and gets no command until a promise from it has settled", () =>
+    Effect.gen(function*() {
+      const disk = MemoryStorage.makeDisk()
+      yield* Effect.scoped(Effect.gen(function*() {
+        const { propose, raft } = yield* start(form, empty, { disk })
+        yield* propose("a")
+        yield* settle(raft.snapshot)
+      }))
+      const restored = Promise.withResolvers<void>()
+      const seen: Array<unknown> = []
+      const restore: Machine["restore"] = (chunks) =>
+        // @effect-diagnostics-next-line promiseInEffectSuccess:off
+        Effect.map(Stream.runCollect(chunks), async ([chunk]) => {
+          const buffer = chunk!.buffer as ArrayBuffer
+          seen.push(...new Uint8Array(structuredClone(buffer, { transfer: [buffer] })))
+          await restored.promise
+          seen.push("restored")
+        })
+      const { propose } = yield* start(form, { ...replying(() => seen.push("applied")), restore }, { disk })
+      yield* Effect.forkChild(Effect.delay(Effect.sync(restored.resolve), 3000))
+      yield* propose("b")
+      assert.deepStrictEqual(seen, [1, "restored", "applied"])
+    }))
+
+  it.effect("gets no snapshot whose chunks are not bytes", () =>
+    Effect.gen(function*() {
+      const snapshot = Effect.succeed(Stream.make(Uint32Array.of(70_000) as never))
+      const { propose, raft, warnings } = yield* start(form, { ...empty, snapshot })
+      yield* propose("a")
+      yield* settle(Effect.flip(raft.snapshot), 100)
+      assert.include(warnings.join(), "must be a Uint8Array")
+    }))
+
   it.effect("may be an instance of a class", () =>
     Effect.gen(function*() {
       class Count {
@@ -252,12 +302,17 @@ describe("the timers of a state machine", () => {
       assert.deepStrictEqual((yield* start("whole", { ...StateMachine.make(functions), due, wake })).warnings, [])
     }))
 
-  it.effect("cause one warning if `wake` is asynchronous", () =>
+  it.effect.each([
+    { name: "`wake` is asynchronous", timers: { due: () => 0, wake: async () => {} }, text: "`wake` has returned" },
+    { name: "`due` is asynchronous", timers: { due: async () => 0, wake: () => {} }, text: "`due` has returned" },
+    { name: "`wake` is missing", timers: { due: () => Number.POSITIVE_INFINITY }, text: "need both" },
+    { name: "`due` is missing", timers: { wake: () => {} }, text: "need both" }
+  ])("cause one warning if $name", ({ text, timers }) =>
     Effect.gen(function*() {
-      const { propose, warnings } = yield* start("whole", { ...empty, due: () => 0, wake: (async () => {}) as never })
+      const { propose, warnings } = yield* start("whole", { ...empty, ...timers as object })
       yield* propose("a")
       yield* TestClock.adjust(5000)
       assert.lengthOf(warnings, 1)
-      assert.include(warnings[0], "Finish them before `wake` returns")
+      assert.include(warnings[0], text)
     }))
 })
