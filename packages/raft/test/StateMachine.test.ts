@@ -149,10 +149,10 @@ describe("the restore of make", () => {
       assert.deepStrictEqual(yield* Effect.exit(restore(() => Promise.reject(unsupported))), Exit.die(unsupported))
     }))
 
-  it.effect("dies if it is a generator function, whose body would never run", () =>
-    Effect.gen(function*() {
-      assert.include(Cause.pretty(yield* Effect.flip(Effect.sandbox(restore(function*() {})))), "generator")
-    }))
+  it("is refused if it is a generator function, whose body would never run", () =>
+    assert.throws(() => restore(function*() {}), /must not be a generator function/))
+
+  it.effect("may return a state that is a generator", () => restore(() => (function*() {})()))
 
   it.effect("may return a state that is a failed exit", () => restore(() => Exit.fail("the last run failed")))
 })

@@ -39,6 +39,16 @@ describe("Methods.bind", () => {
     assert.strictEqual(add(), -1)
   })
 
+  it("keeps the function that a getter has returned", () => {
+    const { next } = Methods.bind({
+      get next() {
+        let count = 0
+        return () => ++count
+      }
+    })
+    assert.deepStrictEqual([next(), next()], [1, 2])
+  })
+
   it("keeps what is attached to the object and its functions", () => {
     const key = Symbol()
     const bound = Methods.bind({ [key]: 1, open: Object.assign(() => {}, { [key]: 2 }) })

@@ -305,8 +305,7 @@ describe("the timers of a state machine", () => {
   it.effect.each([
     { name: "`wake` is asynchronous", timers: { due: () => 0, wake: async () => {} }, text: "`wake` has returned" },
     { name: "`due` is asynchronous", timers: { due: async () => 0, wake: () => {} }, text: "`due` has returned" },
-    { name: "`wake` is missing", timers: { due: () => Number.POSITIVE_INFINITY }, text: "need both" },
-    { name: "`due` is missing", timers: { wake: () => {} }, text: "need both" }
+    { name: "`due` is missing", timers: { wake: () => {} }, text: "lacks `due`" }
   ])("cause one warning if $name", ({ text, timers }) =>
     Effect.gen(function*() {
       const { propose, warnings } = yield* start("whole", { ...empty, ...timers as object })
