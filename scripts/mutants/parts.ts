@@ -12,7 +12,7 @@ export const parts: ReadonlyArray<Row> = [
   },
   {
     name: "restart-restores-every-part",
-    file: "raft/hostedPart.ts",
+    file: "raft/storedMachine.ts",
     find: "(yield* disk.position).index >= last",
     replace: "(yield* disk.position).index > last",
     removes: "skips the snapshot section of a part whose disk has its last command",
@@ -29,8 +29,8 @@ export const parts: ReadonlyArray<Row> = [
   {
     name: "snapshot-while-a-part-is-ahead",
     file: "raft/driverWiring.ts",
-    find: "parts?.isAhead(applier.applied) === true",
-    replace: "parts?.isAhead(Number.POSITIVE_INFINITY) === true",
+    find: "states?.isAhead(applier.applied) === true",
+    replace: "states?.isAhead(Number.POSITIVE_INFINITY) === true",
     removes: "takes no snapshot while the disk of a part is ahead of the replay",
     test: "packages/raft/test/internal/parts/partSnapshots.test.ts"
   },
@@ -68,7 +68,7 @@ export const parts: ReadonlyArray<Row> = [
   },
   {
     name: "snapshot-confirms-a-part-of-another-term",
-    file: "raft/hostedPart.ts",
+    file: "raft/storedMachine.ts",
     find: " && position.term === entry.term",
     replace: "",
     removes: "resets a part whose last command differs from that in the snapshot after a disaster recovery",

@@ -156,3 +156,42 @@ describe("the restore of make", () => {
 
   it.effect("may return a state that is a failed exit", () => restore(() => Exit.fail("the last run failed")))
 })
+
+describe("a position", () => {
+  it.each([{ term: 3, index: 41 }, { term: 2 ** 40, index: 2 ** 45 + 0.5 }])(
+    "survives its encoding (%j)",
+    (position) => assert.deepStrictEqual(StateMachine.decodePosition(StateMachine.encodePosition(position)), position)
+  )
+
+  it("is that of an empty state if none is stored", () => {
+    for (const none of [undefined, null]) {
+      assert.deepStrictEqual(StateMachine.decodePosition(none), { term: 0, index: 0 })
+    }
+  })
+
+  it.each(["", "41", "3:", "3:41.25", "3:-1", "3:41\n"])(
+    "is not guessed from %j",
+    (text) => assert.throws(() => StateMachine.decodePosition(text), /is not the result of encodePosition/)
+  )
+})
+
+describe("onDisk", () => {
+  it("passes the position to the `wake` of a class, and throws if a wrapper has dropped it", () => {
+    class Store {
+      readonly positions: Array<unknown> = []
+      readonly disk = { bind: () => Effect.void, position: Effect.succeed({ term: 0, index: 0 }), reset: Effect.void }
+      readonly snapshot = StateMachine.noSnapshots.snapshot
+      readonly restore = StateMachine.noSnapshots.restore
+      readonly apply = () => Effect.succeed([])
+      readonly read = () => Effect.void
+      wake(_now: number, _agreed: unknown, position: { readonly index: number }) {
+        this.positions.push(position.index)
+      }
+    }
+    const store = new Store()
+    const machine = StateMachine.onDisk(store)
+    machine.wake?.(0, [], { term: 1, index: 1.5 })
+    assert.throws(() => machine.wake?.(0, []), /must pass on all three arguments/)
+    assert.deepStrictEqual([store.positions, StateMachine.hasSnapshots(machine)], [[1.5], false])
+  })
+})

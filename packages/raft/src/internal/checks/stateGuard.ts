@@ -87,7 +87,7 @@ export class StateGuard implements Facts, Host {
         this.halt === undefined && this.fetch?.isActive !== true && options.receivesEntries?.() === true,
       repairs: rebuild !== undefined,
       isIdleSince: machine.isIdleSince,
-      restoresOf: machine.parts?.restoresOf,
+      restoresOf: machine.states?.restoresOf,
       machines: machine.parts?.queues
     }
     this.check = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, replay, keep: machine.keep })
@@ -259,15 +259,15 @@ export class StateGuard implements Facts, Host {
 
   /** Handles divergence: from now on the state must not serve queries or be written to a snapshot. */
   private readonly onDiverged = (reason: string, majority: ReadonlyArray<NodeId> | undefined, id: string): void => {
-    const { parts } = this.options.machine
-    const isPart = parts?.restoresOf(id) !== undefined
-    if (!isPart && majority !== undefined && this.quarantine.covers(id)) return this.applier.wake()
-    const wasMarked = parts?.isDiverged(id)
-    parts?.markDiverged(id, majority === undefined)
+    const { parts, states } = this.options.machine
+    const isStored = states?.restoresOf(id) !== undefined
+    if (!isStored && majority !== undefined && this.quarantine.covers(id)) return this.applier.wake()
+    const wasMarked = states?.isDiverged(id)
+    states?.markDiverged(id, majority === undefined)
     this.divergences.set(id, { reason, majority })
     // Start the rebuild again for each newly diverged part, so that the part's state is discarded. Otherwise the node
     // would trust the part's files after a restart.
-    if (this.isDiverged() && parts?.isDiverged(id) === wasMarked) return
+    if (this.isDiverged() && states?.isDiverged(id) === wasMarked) return
     if (!this.isDiverged()) this.stopAsDiverged(reason, majority === undefined ? "Damaged" : "Diverged")
     if (parts?.queues?.canRepair(id) !== false) this.rebuild?.start(majority)
     this.applier.wake()
@@ -297,11 +297,11 @@ export class StateGuard implements Facts, Host {
     const wasDiverged = this.isDiverged()
     if (wasDiverged) this.check.forgetOwnHashes()
     this.halt = undefined
-    machine.parts?.restored()
+    machine.states?.restored()
     advance()
     if (wasDiverged) machine.discardReplies()
     this.resume(position)
-    const remaining = [...this.divergences].filter(([id]) => machine.parts?.isDiverged(id) === true)
+    const remaining = [...this.divergences].filter(([id]) => machine.states?.isDiverged(id) === true)
     this.divergences.clear()
     for (const [id, { majority, reason }] of remaining) this.onDiverged(reason, majority, id)
   }

@@ -3,10 +3,8 @@ import * as Effect from "effect/Effect"
 import type { LogPosition } from "../../engine/data/LogPosition.ts"
 import { Busy, Unknown } from "../../RaftError.ts"
 import { ofReply } from "../commands/commandResult.ts"
+import { lostReply } from "../disk/storedMachine.ts"
 import { PendingReply } from "../primitives/pendingReply.ts"
-
-/** Replaces the reply to a committed command if the part skipped the command, or stopped before applying it. */
-export const lostReply = Symbol("effect-raft/lostReply")
 
 /** Counts the local callers that are waiting for a part's apply queue, so that a graceful shutdown can drain them. */
 export class Waiters {

@@ -10,7 +10,7 @@ import type { OperatorStore } from "../../alarms/operatorStore.ts"
 
 export interface Options {
   readonly record?: Pick<OperatorStore, "read" | "write">
-  /** How many restores of a part have started since startup; see `PartSet.restoresOf`. */
+  /** How many restores of a part have started since startup; see `StoredStates.restoresOf`. */
   readonly restoresOf?: ((machine: string) => number | undefined) | undefined
 }
 

@@ -38,7 +38,7 @@ export interface Parts {
 
 export interface Options extends Parts {
   readonly clock: Pick<EngineClock, "now">
-  readonly machine: Pick<ApplyTarget, "parts" | "restore">
+  readonly machine: Pick<ApplyTarget, "parts" | "restore" | "states">
   /** The members that hold state, including this node. */
   readonly members: () => ReadonlyArray<NodeId>
   readonly check: Pick<
@@ -159,7 +159,7 @@ export class Rebuild {
   /** Must be called when the node has restored its stored snapshot, at startup or after an install. */
   onSnapshotRestored(index: Index): void {
     if (this.installedAt === 0) return
-    if (index > this.installedAt || this.options.machine.parts?.hasKeptDisk() === true) this.hasUncompared.openUnsafe()
+    if (index > this.installedAt || this.options.machine.states?.hasKeptDisk() === true) this.hasUncompared.openUnsafe()
     else this.setInstalledAt(0)
   }
 
@@ -168,7 +168,7 @@ export class Rebuild {
    * installed snapshot.
    */
   onPeerDiverged(id: string): void {
-    if (this.options.machine.parts?.restoresOf(id) !== undefined) this.suspectInstalled()
+    if (this.options.machine.states?.restoresOf(id) !== undefined) this.suspectInstalled()
   }
 
   private setInstalledAt(installedAt: Index): void {
@@ -373,7 +373,7 @@ export class Rebuild {
     this.markAsCopy(position.index, !isVerified)
     yield* record.flush
     yield* Effect.catchDefect(
-      machine.restore(bytes),
+      machine.restore(bytes, position),
       (defect) => defect instanceof SnapshotUnsupported ? Effect.fail(defect) : Effect.die(defect)
     )
     applier.onRestored(position)

@@ -145,7 +145,7 @@ export const make = Effect.fnUntraced(
       skip: onFailed,
       restore: (snapshot, isWanted) => {
         if (isWithoutState(snapshot)) return Effect.succeed(true)
-        const restored = machine.restore(bytesOf(storage, snapshot, isWanted))
+        const restored = machine.restore(bytesOf(storage, snapshot, isWanted), snapshot)
         return spans.ofSnapshot("restoreSnapshot", snapshot.index, restored).pipe(
           Effect.as(true),
           Effect.catch((error) => isWanted() ? Effect.fail(error) : Effect.succeed(false)),
