@@ -18,7 +18,8 @@ const writers = [
   { since: "0.9.0", writer: "raftNode/DateWriter.ts", files: inRaftNode("StoredDates.ts") },
   { since: "0.10.0", writer: "raftNode/MigrationWriter.ts", files: inRaftNode("StoredMigrations.ts") },
   { since: "0.10.0", writer: "raftNode/PodWriter.ts", files: inRaftNode("StoredPods.ts") },
-  { since: "0.11.0", writer: "raftNode/MachineWriter.ts", files: inRaftNode("StoredMachine.ts") }
+  { since: "0.11.0", writer: "raftNode/MachineWriter.ts", files: inRaftNode("StoredMachine.ts") },
+  { since: "0.12.0", writer: "raftNode/SavingsWriter.ts", files: inRaftNode("StoredSavings.ts", "Savings.ts") }
 ]
 
 const release = releases.find((each) => each === process.argv[2])
