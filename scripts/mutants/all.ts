@@ -8,6 +8,7 @@ import { durability } from "./durability.ts"
 import { elections } from "./elections.ts"
 import { exactlyOnce } from "./exactlyOnce.ts"
 import { identity } from "./identity.ts"
+import { machineDisks } from "./machineDisks.ts"
 import { memberships } from "./memberships.ts"
 import { locate, type Mutant } from "./Mutant.ts"
 import { outcomes } from "./outcomes.ts"
@@ -47,6 +48,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...work,
   ...shutdown,
   ...parts,
+  ...machineDisks,
   ...stores,
   ...sqlStorage,
   ...sqlObservability,
