@@ -20,16 +20,6 @@ const variables = {
   RAFT_REQUEST_TIMEOUT: `${busyMachine.requestTimeout} ms`
 }
 
-const compilerOptions = {
-  strict: true,
-  module: "NodeNext",
-  target: "ES2024",
-  types: ["node"],
-  skipLibCheck: true,
-  allowImportingTsExtensions: true,
-  noEmit: true
-}
-
 /** The shared installation has already built the tarballs, and installed them with the other packages. */
 const isInstallation = (command: string): boolean => /^(npx -y pnpm@12 .* packages$|npm install )/.test(command)
 
@@ -76,6 +66,6 @@ it.live("the first service is tested, runs on three nodes and is upgraded, as th
     }
 
     assert.isTrue(existsSync(join(project, "v1.backup")))
-    Application.write(project, { "tsconfig.json": JSON.stringify({ compilerOptions, include: ["src"] }) })
+    Application.write(project, Application.strictProject)
     assert.strictEqual(typeErrorsIn(project), "")
   }))

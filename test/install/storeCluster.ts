@@ -1,0 +1,108 @@
+/** Runs the store of `docs/guide/state-machine-on-disk.md` in processes, on the installed tarballs. */
+import { assert } from "@effect/vitest"
+import { Console, Effect } from "effect"
+import { once } from "node:events"
+import { mkdirSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+import { busyMachine } from "../fixtures/busyMachine.ts"
+import { freePorts } from "../fixtures/freePorts.ts"
+import { projectFileOf } from "../guide/snippets.ts"
+import { root } from "../released/Release.ts"
+import * as Application from "../stacks/Application.ts"
+import * as Installation from "./Installation.ts"
+
+/** Serves the guide's node over HTTP, once the node is ready. */
+const main = `
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
+import { Effect, Exit } from "effect"
+import { Raft } from "effect-raft"
+import { createServer } from "node:http"
+import { text } from "node:stream/consumers"
+import { node } from "./src/Node.ts"
+
+Raft.Raft.use((raft) => {
+  const routes = {
+    "/propose": (body) => raft.propose(body),
+    "/read": (key) => raft.read(key),
+    "/status": () => Effect.map(raft.status, ({ role }) => role),
+    "/snapshot": () => Effect.asVoid(raft.snapshot)
+  }
+  createServer(async (request, response) => {
+    const exit = await Effect.runPromiseExit(routes[request.url](await text(request)))
+    if (Exit.isSuccess(exit)) response.end(JSON.stringify(exit.value ?? null))
+    else response.writeHead(503).end(String(exit.cause))
+  }).listen(Number(process.env.PORT), "127.0.0.1")
+  return Effect.never
+}).pipe(Effect.provide(node), NodeRuntime.runMain)
+`
+
+/** A new application with the files of the page. */
+export const project = Effect.map(Installation.application, (directory) => {
+  const page = readFileSync(join(root, "docs/guide/state-machine-on-disk.md"), "utf8")
+  for (const [, block = ""] of page.matchAll(/^```ts\n(.*?)^```$/gms)) {
+    Application.write(directory, { [projectFileOf(block) ?? assert.fail(`no file name in ${block}`)]: block })
+  }
+  Application.write(directory, { "main.js": main })
+  return directory
+})
+
+const memberOf = (directory: string, id: string, port: number, peers: string) => {
+  const folder = join(directory, id)
+  mkdirSync(folder)
+  let server: Effect.Success<ReturnType<typeof Application.start>> | undefined
+  const running = () => server ?? assert.fail(`${id} has not started`)
+
+  const request = async (route: string, body = ""): Promise<unknown> => {
+    const response = await fetch(`http://127.0.0.1:${port}/${route}`, { method: "POST", body })
+    return response.ok ? await response.json() : assert.fail(await response.text())
+  }
+  /** Retries a request until the node serves it, so the request must be idempotent. */
+  const eventually = (route: string, body?: string) =>
+    Effect.suspend(() => running().eventually(() => request(route, body)))
+
+  return {
+    id,
+    folder,
+    request,
+    eventually,
+    /** Starts the process, and waits until it is ready. */
+    start: Effect.fnUntraced(function*(cluster?: string) {
+      const started = yield* Application.start(folder, ["node", "../main.js"], {
+        PORT: `${port}`,
+        RAFT_ID: id,
+        RAFT_CLUSTER: cluster ?? "store",
+        RAFT_PEERS: peers,
+        RAFT_TCP_LISTEN: new URLSearchParams(peers.replaceAll(",", "&")).get(id) ?? "",
+        RAFT_AUTO_MEMBERSHIP: "true",
+        // The tests tolerate extra elections, and wait for one at each start.
+        RAFT_ELECTION_TIMEOUT: "1000 ms",
+        RAFT_MAX_DISK_STALL: `${busyMachine.maxDiskStall} ms`,
+        RAFT_REQUEST_TIMEOUT: `${busyMachine.requestTimeout} ms`
+      })
+      server = started
+      // Vitest shows the logs only if the test fails.
+      yield* Effect.addFinalizer(() => Console.log(`${id}\n${started.output()}`))
+      yield* eventually("status")
+    }),
+    kill: Effect.promise(() => {
+      running().child.kill("SIGKILL")
+      return once(running().child, "exit")
+    }),
+    /** The bytes that the process has passed to `write`, for files and sockets alike. Linux only. */
+    written: () => Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${running().child.pid}/io`, "utf8"))?.[1])
+  }
+}
+
+export type Member = ReturnType<typeof memberOf>
+
+/** Starts a new cluster. Each member has its own working directory. */
+export const start = Effect.fnUntraced(function*(size: number) {
+  const directory = yield* project
+  const ports = yield* freePorts(2 * size)
+  const peers = ports.slice(size).map((port, index) => `n${index + 1}=127.0.0.1:${port}`).join(",")
+  const members = ports.slice(0, size).map((port, index) => memberOf(directory, `n${index + 1}`, port, peers))
+  const startAll = (cluster?: string) =>
+    Effect.forEach(members, (member) => member.start(cluster), { concurrency: "unbounded" })
+  yield* startAll()
+  return { directory, peers, members, startAll, killAll: Effect.forEach(members, ({ kill }) => kill) }
+})
