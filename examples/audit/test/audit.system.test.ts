@@ -19,7 +19,8 @@ const subjectOf = (change: (machine: Machine, file: string) => Part.Machine): Pa
       return change({ ...machine, disk: machine.disk! }, file)
     }),
   commands: ["ann logs in", "two\nlines \u2028 and ü", "", "ann logs out"].map((text) => Buffer.from(text)),
-  queries: ["", "ann", "lines"]
+  queries: ["", "ann", "lines"],
+  killsAtEachStatement: true
 })
 
 PartTest.suite("AuditLog", subjectOf((machine) => machine))

@@ -2,17 +2,21 @@
 import type { StateMachine } from "effect-raft/StateMachine"
 
 /** Recorded histories depend on this value, so it must never change. */
-const now = Date.UTC(2027, 0, 1)
+const date = Date.UTC(2027, 0, 1)
+
+/** The time at which a suite starts, given the enabled capabilities. */
+export const startTimeOf = (enabled: ReadonlyArray<string>): number =>
+  enabled.some((capability) => capability.endsWith("+date")) ? date : 0
 
 /** Returns other state machines unchanged, because their recorded histories were made at time 0. */
 export const withFixedDate = (
   machine: StateMachine["Service"],
   enabled: ReadonlyArray<string>
 ): StateMachine["Service"] =>
-  enabled.some((capability) => capability.endsWith("+date"))
+  startTimeOf(enabled) === date
     ? {
       ...machine,
-      apply: (commands) => machine.apply(commands.map((command) => ({ ...command, now }))),
-      read: (query, applied) => machine.read(query, applied, now)
+      apply: (commands) => machine.apply(commands.map((command) => ({ ...command, now: command.now ?? date }))),
+      read: (query, applied, now = date) => machine.read(query, applied, now)
     }
     : machine
