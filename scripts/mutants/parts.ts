@@ -52,9 +52,9 @@ export const parts: ReadonlyArray<Row> = [
   },
   {
     name: "divergence-discards-every-part",
-    file: "raft/mixedMachine.ts",
-    find: "router.queueOf(id)?.part.markDiverged(isDeclared)",
-    replace: "parts.forEach((part) => id !== \"\" && part.markDiverged(isDeclared))",
+    file: "raft/storedMachine.ts",
+    find: "find(id)?.markDiverged(isDeclared)",
+    replace: "all.forEach((each) => id !== \"\" && each.markDiverged(isDeclared))",
     removes: "discards only the part that has diverged",
     test: "packages/raft/test/internal/checks/divergence/divergenceCheck.parts.test.ts"
   },
