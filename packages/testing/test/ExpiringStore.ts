@@ -21,6 +21,9 @@ export interface Options {
     | "omits the position from snapshots"
     | "omits the deadlines from snapshots"
     | "reads the clock in wake"
+    | "merges a snapshot into its state"
+    | "does not compare the log's ID"
+    | "loses the log's ID in reset"
 }
 
 const empty = { keys: {} as Record<string, number | null>, position: { term: 0, index: 0 } }
@@ -69,10 +72,15 @@ const machineOn = (database: DatabaseSync, { bug, style }: Options): StateMachin
     disk: {
       bind: ({ id }) =>
         Effect.suspend(() =>
-          get("log") === id ? Effect.void : Effect.map(change(() => empty), () => void put("log", id))
+          get("log") === id || bug === "does not compare the log's ID"
+            ? Effect.void
+            : Effect.map(change(() => empty), () => void put("log", id))
         ),
       position: Effect.map(settled, () => state.position),
-      reset: change(() => empty)
+      reset: change(() => {
+        if (bug === "loses the log's ID in reset") put("log", null)
+        return empty
+      })
     },
     apply: style === "a generator"
       ? Effect.fnUntraced(function*(commands) {
@@ -96,7 +104,10 @@ const machineOn = (database: DatabaseSync, { bug, style }: Options): StateMachin
     restore: (bytes) =>
       Effect.flatMap(
         Stream.runCollect(bytes),
-        (chunks) => change(() => ({ ...state, ...JSON.parse(Buffer.concat(chunks).toString()) }))
+        (chunks) => change(() => {
+          const next: State = { ...state, ...JSON.parse(Buffer.concat(chunks).toString()) }
+          return bug === "merges a snapshot into its state" ? { ...next, keys: { ...state.keys, ...next.keys } } : next
+        })
       )
   }
 }

@@ -53,7 +53,10 @@ describe("PartTest", () => {
       ["ignores the position of wake", "stores the position of a `wake`", "third argument"],
       ["rounds the stored position", "stores the position of a `wake`", "fraction"],
       ["rounds the position in snapshots", "position of a `wake` in its snapshot", "fraction"],
-      ["omits the position from snapshots", "takes the position from the snapshot", "AssertionError"],
+      ["omits the position from snapshots", "takes the position from the snapshot", "the state and the position"],
+      ["merges a snapshot into its state", "drops what a `wake` has removed", "not merge"],
+      ["does not compare the log's ID", "beside another log", "must compare `log.id`"],
+      ["loses the log's ID in reset", "after `reset`", "keep the ID of the log"],
       ["omits the deadlines from snapshots", "keeps its deadlines", "must include the deadlines"],
       ["reads the clock in wake", "same timed changes", "must depend only on the state"]
     ] as const

@@ -36,7 +36,7 @@ const pendingWake = Effect.fnUntraced(function*(fixture: Fixture) {
         machine.wake?.(now, capabilitiesOf(machine), wakePosition)
         return positionOf(machine)
       })
-    return { directory, wake }
+    return { count, directory, wake }
   }
   return undefined
 })
@@ -60,7 +60,7 @@ const afterWake = Effect.fnUntraced(function*(fixture: Fixture) {
         return yield* Effect.as(Effect.logWarning(`${storeThePosition}, or a restart can repeat it`), undefined)
       }
       assert.deepStrictEqual(after, wakePosition, storeThePosition)
-      return { directory: pending.directory, state: yield* observe(fixture)(machine) }
+      return { count: pending.count, directory: pending.directory, state: yield* observe(fixture)(machine) }
     })
   )
 })
@@ -88,6 +88,22 @@ export const wakeCases: ReadonlyArray<DiskCase> = [
       const message = "a snapshot must include the position, with the fraction of the index"
       assert.deepStrictEqual(yield* fixture.run(directory, restore, otherLog), woken.state, message)
       assert.deepStrictEqual(yield* fixture.run(directory, observe(fixture), otherLog), woken.state, message)
+    }),
+    ["disk"]
+  ],
+  [
+    "drops what a `wake` has removed when it restores a later snapshot, if it has timers",
+    Effect.fnUntraced(function*(fixture) {
+      const woken = yield* afterWake(fixture)
+      if (woken === undefined) return
+      const snapshot = Stream.succeed(yield* fixture.run(woken.directory, fixture.snapshotOf))
+      // This member has the same commands, but fell behind before the timer fired.
+      const found = yield* fixture.after(
+        woken.count,
+        (machine) => Effect.andThen(fixture.restore(machine, snapshot), () => observe(fixture)(machine)),
+        otherLog
+      )
+      assert.deepStrictEqual(found, woken.state, "`restore` must replace the whole state, and not merge into it")
     }),
     ["disk"]
   ]
