@@ -8,20 +8,25 @@ import type { Index, NodeId, Term } from "./LogPosition.ts"
 import type { Message } from "./Message.ts"
 import type { Handle, HardState } from "./State.ts"
 
-/** Entries to append to the log on disk. */
+/**
+ * Entries to append to the log on disk. They can start in the middle of a received batch, because the log may already
+ * have the message's first entries. Append only the payloads from `from` to `to`.
+ */
 export interface Append {
   readonly from: Index
   readonly to: Index
   readonly runs: ReadonlyArray<Run>
   /**
-   * The handle for the payloads, or `undefined` for an entry that the leader creates itself: a membership or a no-op.
+   * The handle for the payloads, from an input of the same step. The batch of a `Propose` starts at `from`, and that of
+   * a `Receive` at `message.previous.index + 1`. It is `undefined` for a single entry that the leader creates itself: a
+   * membership or a no-op.
    */
   readonly batch: Handle | undefined
   /** The memberships among the entries. */
   readonly memberships: ReadonlyArray<MembershipEntry>
 }
 
-/** A snapshot chunk received from the leader. Chunks are contiguous and in order. */
+/** A snapshot chunk received from the leader. Chunks are contiguous and in order; offset 0 starts anew. */
 export interface Chunk {
   readonly snapshot: Snapshot
   readonly offset: number
@@ -30,7 +35,10 @@ export interface Chunk {
   readonly batch: Handle | undefined
 }
 
-/** An atomic write: after a crash, either all or none of it is on disk. Writes are executed in ID order. */
+/**
+ * An atomic write: after a crash, either all or none of it is on disk. Writes must become durable in ID order, and the
+ * IDs start at 1 after each `Engine.start`. A field that is `undefined` changes nothing.
+ */
 export interface Write {
   readonly _tag: "Write"
   readonly write: WriteId
@@ -38,7 +46,7 @@ export interface Write {
   /** Truncate the log after this index before appending. */
   readonly truncateAfter: Index | undefined
   readonly append: Append | undefined
-  /** The new last compacted entry. */
+  /** The new last compacted entry, which may be past the end of the log. At index 0, it sets the initial members. */
   readonly boundary: Boundary | undefined
   /** A chunk of an incoming snapshot. The snapshot becomes current only when a write sets `snapshot`. */
   readonly chunk: Chunk | undefined
@@ -49,8 +57,12 @@ export interface Write {
 }
 
 /**
- * A message to send once all writes up to `after` are durable (0: immediately). The driver attaches the payloads of an
- * `AppendEntries` and splits an oversized message. Messages may be lost.
+ * A message to send once all writes up to `after` are durable (0: immediately). Messages may be lost.
+ *
+ * The driver attaches the bytes of an `InstallSnapshot`, and the payloads of an `AppendEntries` from
+ * `previous.index + 1` to `last`. Those entries may not be durable yet, and a later write can replace them. A driver
+ * that reads them later must therefore drop the message if their terms differ from `runs`. It may split an oversized
+ * `AppendEntries` into consecutive messages.
  */
 export interface Send {
   readonly _tag: "Send"
@@ -75,7 +87,7 @@ export interface Refused {
   readonly reason: "NotLeader" | "Busy"
 }
 
-/** Proposals are committed. */
+/** The proposals from `from` to `to` are committed. They may be only a part of the batch. */
 export interface Resolved {
   readonly _tag: "Resolved"
   readonly batch: Handle
@@ -117,7 +129,11 @@ export interface ReadFailed {
   readonly read: Handle
 }
 
-/** Entries for the state machine to apply. Each is dispatched exactly once, in order and without gaps. */
+/**
+ * Committed entries for the state machine to apply, including no-ops and memberships, which have no command. They may
+ * not be durable on this node yet. Each is dispatched once and in order, unless a `RestoreSnapshot` covers it. After a
+ * restart, the entries after the snapshot are dispatched again.
+ */
 export interface Apply {
   readonly _tag: "Apply"
   readonly from: Index
@@ -127,7 +143,7 @@ export interface Apply {
 /**
  * Instructs the state machine to restore the snapshot once all writes up to `after` are durable (0: immediately).
  * Dispatched entries that are not yet applied must be dropped: the snapshot covers them, and they are no longer in the
- * log.
+ * log. The driver then reports the snapshot's index as `Applied`.
  */
 export interface RestoreSnapshot {
   readonly _tag: "RestoreSnapshot"
@@ -135,7 +151,10 @@ export interface RestoreSnapshot {
   readonly after: WriteId
 }
 
-/** Instructs the state machine to take a snapshot after applying `index`, the last dispatched entry. */
+/**
+ * Instructs the state machine to take a snapshot after applying `index`, the last dispatched entry, and before applying
+ * any later entry. The driver reports the result as `SnapshotTaken`.
+ */
 export interface TakeSnapshot {
   readonly _tag: "TakeSnapshot"
   readonly index: Index
