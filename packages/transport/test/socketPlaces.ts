@@ -19,7 +19,7 @@ export const overUnix = Effect.fnUntraced(function*(path: string, options: Parti
   return { address: `unix:${path}`, transport }
 }, Effect.orDie)
 
-export const overWebSocket = Effect.fnUntraced(function*(options: Partial<SocketTransport.Options> = {}) {
+export const overWebSocket = Effect.fnUntraced(function*(options: Partial<SocketTransport.Options>) {
   const port = yield* freePort
   const transport = yield* SocketTransport.make({
     secret,
