@@ -2,17 +2,21 @@
 import { assert } from "@effect/vitest"
 import type { Log, State } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
+import * as Recovery from "effect-raft/Recovery"
 import * as BoundAdapters from "effect-raft/shared/BoundAdapters"
 import { type Identity, type Loaded, Storage, type StorageError, type StorageWrite } from "effect-raft/Storage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
+import { withoutUndefined } from "../withoutUndefined.ts"
 
 /** Creates an empty disk and returns a layer that opens it. */
 export type MakeDisk<E> = Effect.Effect<Layer.Layer<Storage, E>, E, Scope.Scope>
 
 export const identity: Identity = { cluster: "test", node: "n1", incarnation: 7 }
+
+export const noFiles = "the storage lacks `files`: a member saves no checkpoint, and cannot set a diverged state aside"
 
 /** Returns a write with only these parts. */
 export const write = (parts: Partial<StorageWrite>): StorageWrite => ({
@@ -35,6 +39,15 @@ export const guaranteed = ({ hardState, log, snapshot }: State.Recovered): State
   log: withoutSizes(log),
   ...(snapshot && { snapshot })
 })
+
+/** Asserts that `open` returned the state of a new storage. An optional field may be missing or undefined. */
+export const assertFresh = (loaded: Loaded): void => {
+  const { alarms, damaged, hardState, incarnation, log, snapshot, snapshotAge } = loaded
+  assert.deepStrictEqual(
+    withoutUndefined({ hardState, log, snapshot, incarnation, damaged, alarms, snapshotAge }),
+    withoutUndefined({ ...Recovery.fresh, incarnation: identity.incarnation })
+  )
+}
 
 const bytesOf = (text: string): Uint8Array => Uint8Array.from(text, (letter) => letter.charCodeAt(0))
 

@@ -5,7 +5,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { skippableTest } from "../skippableTest.ts"
-import { type MakeDisk, withStorage } from "./fixtures.ts"
+import { type MakeDisk, noFiles, withStorage } from "./fixtures.ts"
 
 const bytesOf = (...texts: ReadonlyArray<string>) => Stream.encodeText(Stream.fromArray(texts))
 const textIn = (files: NamedFiles, name: string) => Stream.mkString(Stream.decodeText(files.read(name)))
@@ -24,11 +24,7 @@ export const namedFileCases = <E>(makeDisk: MakeDisk<E>) =>
           for (const step of [change, () => Effect.void]) {
             yield* withStorage(layer, ({ files }) =>
               Effect.gen(function*() {
-                if (files === undefined) {
-                  return skip(
-                    "the storage lacks `files`: a member saves no checkpoint, and cannot set a diverged state aside"
-                  )
-                }
+                if (files === undefined) return skip(noFiles)
                 yield* step(files)
                 for (const [name, text] of Object.entries(expected)) {
                   assert.isTrue((yield* textIn(files, name)) === text, `the file ${name} has other contents`)

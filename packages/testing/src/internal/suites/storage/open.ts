@@ -1,9 +1,8 @@
 /** `StorageTest` cases for `open`, which checks the owner and locks the storage. */
 import { assert, describe, it } from "@effect/vitest"
-import * as Recovery from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
 import { diskTest } from "./diskTest.ts"
-import { commands, identity, load, type MakeDisk, reasonOf, withStorage, write } from "./fixtures.ts"
+import { assertFresh, commands, identity, load, type MakeDisk, reasonOf, withStorage, write } from "./fixtures.ts"
 
 export const openCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("when it is opened", () => {
@@ -11,7 +10,7 @@ export const openCases = <E>(makeDisk: MakeDisk<E>) =>
       Effect.gen(function*() {
         const loaded = yield* load(yield* makeDisk)
 
-        assert.deepStrictEqual(loaded, { ...Recovery.fresh, incarnation: identity.incarnation })
+        assertFresh(loaded)
       }))
 
     diskTest("keeps the disk ID with which it was first opened", makeDisk, function*(layer) {

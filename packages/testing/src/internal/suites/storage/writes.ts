@@ -1,9 +1,8 @@
 /** `StorageTest` cases for the term and vote, and for the order of writes. */
 import { assert, describe, it } from "@effect/vitest"
-import * as Recovery from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
 import { diskTest } from "./diskTest.ts"
-import { allFrom, commands, expected, identity, load, type MakeDisk, withStorage, write } from "./fixtures.ts"
+import { allFrom, assertFresh, commands, expected, load, type MakeDisk, withStorage, write } from "./fixtures.ts"
 
 export const hardStateCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a write", () => {
@@ -50,7 +49,7 @@ export const orderCases = <E>(makeDisk: MakeDisk<E>) =>
     diskTest("that is empty changes nothing", makeDisk, function*(layer) {
       yield* withStorage(layer, (storage) => Effect.andThen(storage.write([]), storage.write([write({})])))
 
-      assert.deepStrictEqual(yield* load(layer), { ...Recovery.fresh, incarnation: identity.incarnation })
+      assertFresh(yield* load(layer))
     })
 
     it.effect.each(["write", "now"])(

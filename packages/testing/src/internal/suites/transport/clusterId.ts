@@ -9,7 +9,7 @@ import type { Past, Peer } from "effect-raft/Transport"
 import * as Effect from "effect/Effect"
 import { carry, eventually } from "../../../Stage.ts"
 import type { Declare } from "./declareCase.ts"
-import { large, vote } from "./fixtures.ts"
+import { large, plainPast, vote } from "./fixtures.ts"
 
 const rejection = "this is another cluster"
 
@@ -34,8 +34,8 @@ const exchangeCases = (on: Declare): void => {
 
       yield* carry(a, b, vote("a"))
 
-      assert.deepStrictEqual(received[0], past)
-      assert.deepStrictEqual((yield* b.peers).map(({ past }) => past), [past])
+      assert.deepStrictEqual(plainPast(received[0]), past)
+      assert.deepStrictEqual((yield* b.peers).map(({ past }) => plainPast(past)), [past])
       assert.deepStrictEqual((yield* a.peers).map(({ past }) => past), [undefined])
     })
   )
@@ -61,7 +61,7 @@ const exchangeCases = (on: Declare): void => {
 
       assert.deepStrictEqual(received.filter(([term, origin]) => (origin ?? -1) < term), [])
       const [peer] = yield* b.peers
-      assert.deepStrictEqual(peer?.past, { origin: 4, founders: 0 })
+      assert.deepStrictEqual(plainPast(peer?.past), { origin: 4, founders: 0 })
     })
   )
 }

@@ -1,7 +1,8 @@
 /** Sample messages for `TransportTest`. */
 import type { LogPosition, Membership, Message } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
-import type { Envelope } from "effect-raft/Transport"
+import type { Envelope, Past, Peer } from "effect-raft/Transport"
+import { withoutUndefined } from "../withoutUndefined.ts"
 
 const envelope = (message: Message.Message, entries?: Entries.Entries): Envelope => ({ message, entries })
 
@@ -116,15 +117,20 @@ export const everyKind = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => 
   ]
 }
 
-/** An envelope with its bytes as arrays, for comparison. */
-interface Plain {
-  readonly message: Message.Message | undefined
-  readonly entries: Omit<Entries.Entries, "bytes"> & { readonly bytes: ReadonlyArray<number> } | undefined
-  readonly chunk: ReadonlyArray<number> | undefined
+/** Returns what the node reads of an envelope, as plain data for comparison. */
+export const plain = (found: Envelope | undefined): unknown => {
+  const entries = found?.entries
+  return withoutUndefined({
+    message: found?.message,
+    entries: entries && { first: entries.first, runs: entries.runs, ends: entries.ends, bytes: [...entries.bytes] },
+    chunk: [...found?.chunk ?? []]
+  })
 }
 
-export const plain = (found: Envelope | undefined): Plain => ({
-  message: found?.message,
-  entries: found?.entries && { ...found.entries, bytes: Array.from(found.entries.bytes) },
-  chunk: found?.chunk && Array.from(found.chunk)
-})
+/** Returns the fields of `Past`, for comparison. */
+export const plainPast = (past: Past | undefined): Past | undefined =>
+  past && { origin: past.origin, founders: past.founders }
+
+/** Returns the fields of `Peer`, for comparison. A transport may keep fields of its own in the same object. */
+export const plainPeer = ({ attributes, id, incarnation, past }: Peer): unknown =>
+  withoutUndefined({ id, incarnation, attributes, past: plainPast(past) })

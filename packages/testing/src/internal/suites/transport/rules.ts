@@ -5,6 +5,8 @@ import * as Effect from "effect/Effect"
 /** The rules as the documentation of `Transport` states them. A test compares the two. */
 export const rules = {
   Integrity: "A message arrives unchanged, with its sender's ID and its entries or chunk, also if it has 4 MB.",
+  Ownership: "The node keeps the bytes of each message and note that it receives, and of each message that it " +
+    "sends. The transport never changes them or reuses their buffers.",
   "Re-entrancy": "`receive` is never called during a `send` or during another `receive`.",
   Isolation: "A node with another cluster name receives nothing, is not in `peers`, and `send` to it returns " +
     "`false`.",
@@ -17,6 +19,7 @@ export const rules = {
     "connection neither sends nor receives.",
   Members: "Two nodes can send to each other if either lists the other in `setMembers`, and disconnect once " +
     "neither does.",
+  Addresses: "When `setMembers` gives a member another address, the transport connects to that address.",
   "Cluster ID": "With `introduce`, the sender's `past` reaches `receive` and `peers`, and a changed value arrives " +
     "before any later message.",
   Validation: "With `introduce`, `judge` runs once per handshake and after either node calls `introduce`. A " +
@@ -36,6 +39,7 @@ const risks = {
     "and corrupt the log",
   notes: "followers cannot forward commands, so writes, locks and migrations work only on the leader. " +
     "Members cannot compare their states, and remote clients and operators cannot connect",
+  fallbacks: "a cluster cannot reconnect after all its members change address at the same time",
   dial: "clients and operators must supply node IDs, and get no reason for a failed connection"
 }
 
