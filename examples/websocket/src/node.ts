@@ -2,20 +2,13 @@
 import { RaftNode } from "@effect-raft/node"
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Config, Effect, Layer, Schema, Semaphore } from "effect"
-import { Logging, Raft, Replicated } from "effect-raft"
+import { Config, Effect, Layer, Semaphore } from "effect"
+import { Logging, Raft } from "effect-raft"
 import * as Environment from "effect-raft/Environment"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { createServer, type Server } from "node:http"
+import { Visits } from "./Visits.ts"
 import * as WebSocketTransport from "./WebSocketTransport.ts"
-
-class Visits extends Replicated.Service<Visits>()("example/Visits", {
-  state: Schema.Int,
-  commands: { Add: Replicated.command({ payload: { amount: Schema.Int }, success: Schema.Int }) },
-  queries: {}
-}) {
-  static readonly layer = Visits.toLayer(0, { Add: (total, { amount }) => [total + amount, total + amount] })
-}
 
 const node = RaftNode.serve([Visits.layer])
 
