@@ -31,10 +31,11 @@ const start = Effect.fnUntraced(function*(id: string) {
   return address
 })
 
-const effectRaft = Effect.fnUntraced(function*(...args: ReadonlyArray<string>) {
-  const code = yield* Program.run(args)
-  return { code, output: [...yield* TestConsole.logLines, ...yield* TestConsole.errorLines].join("\n") }
-}, Effect.provide([NodeServices.layer, TestConsole.layer], { local: true }))
+const effectRaft = (...args: ReadonlyArray<string>) =>
+  Effect.gen(function*() {
+    const code = yield* Program.run(args)
+    return { code, output: [...yield* TestConsole.logLines, ...yield* TestConsole.errorLines].join("\n") }
+  }).pipe(Effect.provide([NodeServices.layer, TestConsole.layer], { local: true }))
 
 it.live("operates a cluster whose addresses are URLs", () =>
   Effect.gen(function*() {
