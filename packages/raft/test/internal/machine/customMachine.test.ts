@@ -128,6 +128,22 @@ describe.each(forms)("a state machine (%s)", (form) => {
       assert.deepStrictEqual(seen, [1, "restored", "applied"])
     }))
 
+  it.effect("may refill one buffer for its snapshot, although the storage keeps the chunks", () =>
+    Effect.gen(function*() {
+      const buffer = new Uint8Array(1)
+      const chunks = Stream.mapEffect(Stream.make(7, 8, 9), (byte) => Effect.sync(() => buffer.fill(byte)))
+      const kept: Array<Uint8Array> = []
+      const wrap = (storage: Storage["Service"]): Storage["Service"] => ({
+        ...storage,
+        takeSnapshot: (index, bytes) =>
+          storage.takeSnapshot(index, Stream.map(bytes, (each) => (kept.push(each), each)))
+      })
+      const { propose, raft } = yield* start(form, { ...empty, snapshot: Effect.succeed(chunks) }, { wrap })
+      yield* propose("a")
+      yield* settle(raft.snapshot)
+      assert.includeMembers(kept.map((chunk) => chunk.at(-1)), [7, 8, 9])
+    }))
+
   it.effect("gets no snapshot whose chunks are not bytes", () =>
     Effect.gen(function*() {
       const snapshot = Effect.succeed(Stream.make(Uint32Array.of(70_000) as never))

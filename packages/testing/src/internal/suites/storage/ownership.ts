@@ -1,15 +1,13 @@
 /** `StorageTest` cases for the ownership of bytes: who may change a buffer after it has been handed over. */
-import { assert, describe } from "@effect/vitest"
-import type { NamedFiles, Storage, StorageError } from "effect-raft/Storage"
+import { assert, describe, it } from "@effect/vitest"
+import type { Storage, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
-import { skippableTest } from "../skippableTest.ts"
-import { commands, type MakeDisk, noFiles, withStorage, write } from "./fixtures.ts"
+import { commands, type MakeDisk, withStorage, write } from "./fixtures.ts"
 import { snapshotOf, stateOf } from "./takeSnapshot.ts"
 
-/** Succeeds with the reason why it was skipped, or with undefined if it ran. */
-type Case = <E>(layer: Layer.Layer<Storage, E>) => Effect.Effect<string | undefined, E | StorageError>
+type Case = <E>(layer: Layer.Layer<Storage, E>) => Effect.Effect<void, E | StorageError>
 
 const chunkSize = 20_000
 const state = stateOf(10 * chunkSize)
@@ -17,13 +15,6 @@ const snapshot = snapshotOf(6, 1, state)
 const offsets = Array.from({ length: state.length / chunkSize }, (_, index) => index * chunkSize)
 const chunkAt = (offset: number) => state.slice(offset, offset + chunkSize)
 const freshChunks = Stream.map(Stream.fromArray(offsets), chunkAt)
-
-/** Streams `state` through one buffer, which each pull refills. */
-const refilledChunks = Stream.suspend(() => {
-  const buffer = new Uint8Array(chunkSize)
-  const refill = (offset: number) => Effect.sync(() => (buffer.set(chunkAt(offset)), buffer))
-  return Stream.mapEffect(Stream.fromArray(offsets), refill)
-})
 
 const isSame = (found: Uint8Array, expected: Uint8Array) =>
   found.length === expected.length && found.every((byte, offset) => byte === expected[offset])
@@ -33,7 +24,6 @@ const holdState = (chunks: ReadonlyArray<Uint8Array>) =>
   isSame(Uint8Array.from(chunks.flatMap((chunk) => Array.from(chunk))), state)
 
 const keptByNode = (method: string) => `the node keeps the bytes from \`${method}\`, so never reuse their buffer`
-const copiedByStorage = (method: string) => `\`${method}\` must write or copy each chunk before it pulls the next one`
 
 const onLog = (check: (storage: Storage["Service"]) => Effect.fn.Return<void, StorageError>): Case => (layer) =>
   withStorage(
@@ -41,15 +31,8 @@ const onLog = (check: (storage: Storage["Service"]) => Effect.fn.Return<void, St
     (storage) =>
       Effect.andThen(
         storage.write([write({ entries: commands(1, 1, 9) })]),
-        Effect.as(Effect.gen(() => check(storage)), undefined)
+        Effect.gen(() => check(storage))
       )
-  )
-
-const onFiles = (check: (files: NamedFiles) => Effect.fn.Return<void, StorageError>): Case => (layer) =>
-  withStorage(
-    layer,
-    ({ files }): Effect.Effect<string | undefined, StorageError> =>
-      files === undefined ? Effect.succeed(noFiles) : Effect.as(Effect.gen(() => check(files)), undefined)
   )
 
 /** The cases by title. `files.read` has none, because the node consumes each of its chunks before it pulls again. */
@@ -72,25 +55,6 @@ export const ownership: Readonly<Record<string, Case>> = {
     assert.isTrue(holdState(kept), keptByNode("readSnapshot"))
   }),
 
-  "for `takeSnapshot` may come in one refilled buffer": onLog(function*(storage) {
-    const { checksum } = yield* storage.takeSnapshot(snapshot.index, refilledChunks)
-    assert.strictEqual(checksum, snapshot.checksum, copiedByStorage("takeSnapshot"))
-    yield* storage.write([write({ snapshot })])
-
-    assert.isTrue(
-      isSame(yield* storage.readSnapshot(snapshot, 0, state.length), state),
-      copiedByStorage("takeSnapshot")
-    )
-  }),
-
-  "for `files.write` may come in one refilled buffer": onFiles(function*(files) {
-    yield* files.write("a", refilledChunks)
-
-    const found = yield* Stream.runCollect(Stream.map(files.read("a"), (chunk) => new Uint8Array(chunk)))
-
-    assert.isTrue(holdState(found), copiedByStorage("files.write"))
-  }),
-
   "of the entries in a write are not changed": onLog(function*(storage) {
     const [first, second] = [commands(10, 1, 3), commands(13, 1, 3)]
 
@@ -106,11 +70,5 @@ export const ownership: Readonly<Record<string, Case>> = {
 
 export const ownershipCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("the bytes", () => {
-    for (const [title, check] of Object.entries(ownership)) {
-      skippableTest(
-        title,
-        (skip) =>
-          Effect.map(Effect.flatMap(makeDisk, check), (reason) => reason === undefined ? undefined : skip(reason))
-      )
-    }
+    for (const [title, check] of Object.entries(ownership)) it.effect(title, () => Effect.flatMap(makeDisk, check))
   })

@@ -29,12 +29,6 @@ const mistakes: Record<string, Change> = {
   "the bytes from `readSnapshot`": ({ readSnapshot }, lend) => ({
     readSnapshot: (...range) => Effect.map(readSnapshot(...range), lend)
   }),
-  "`takeSnapshot` must write or copy": ({ takeSnapshot }) => ({
-    takeSnapshot: (index, bytes) => takeSnapshot(index, collected(bytes))
-  }),
-  "`files.write` must write or copy": ({ files }) => ({
-    files: { ...files!, write: (name, bytes) => files!.write(name, collected(bytes)) }
-  }),
   "`write` must not change": ({ write }) => ({
     write: (writes) =>
       write(writes.map((each) => {
@@ -64,6 +58,12 @@ describe("the storage suite", () => {
           read: (name) => Stream.mapEffect(files!.read(name), (chunk) => Effect.sync(() => lend(chunk)))
         }
       })),
+      (failures) => assert.deepStrictEqual(failures, [])
+    ))
+
+  it.effect("accepts a storage that keeps the chunks of a stream, as `MemoryStorage` of 0.11.0 did", () =>
+    Effect.map(
+      failuresOf(({ takeSnapshot }) => ({ takeSnapshot: (index, bytes) => takeSnapshot(index, collected(bytes)) })),
       (failures) => assert.deepStrictEqual(failures, [])
     ))
 
