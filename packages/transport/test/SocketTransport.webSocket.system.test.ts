@@ -6,11 +6,12 @@ import type * as SocketTransport from "@effect-raft/transport/SocketTransport"
 import * as NodeSocketServer from "@effect/platform-node/NodeSocketServer"
 import { WebSocket } from "@effect/platform-node/NodeWS"
 import { assert, it } from "@effect/vitest"
-import { Duration, Effect, Layer, Logger, Option, Redacted, References, Schema } from "effect"
+import { Duration, Effect, Fiber, Layer, Logger, Option, Redacted, References, Schema } from "effect"
 import { Operator, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { Socket } from "effect/socket"
 import { once } from "node:events"
+import { connect } from "node:net"
 import { largeAppend, quiet, vote } from "./loneNode.ts"
 import { someHello } from "./RawPeer.ts"
 import { overWebSocket } from "./socketPlaces.ts"
@@ -71,6 +72,21 @@ it.live("stops without waiting for a frozen peer", () =>
     dialled.pause()
     const [elapsed] = yield* Effect.timed(b.leave)
     assert.isBelow(Duration.toSeconds(elapsed), 10)
+  }).pipe(quiet))
+
+it.live("stops without waiting for a connection that never sends its request", () =>
+  Effect.gen(function*() {
+    const stage = new Stage(() => overWebSocket(patient))
+    const a = yield* stage.join("a")
+    const { hostname, port } = new URL((yield* stage.member("a")).address)
+    const idle = connect(Number(port), hostname)
+    yield* Effect.addFinalizer(() => Effect.sync(() => idle.destroy()))
+    yield* Effect.promise(() => once(idle, "connect"))
+    // The server accepts connections in order, so it has the idle one by then.
+    yield* openWebSocket(`ws://${hostname}:${port}`).pipe(
+      Effect.flatMap((ws) => Effect.promise(() => once(ws, "open")))
+    )
+    yield* Effect.timeout(Effect.flatMap(Effect.forkDetach(a.leave), Fiber.join), "10 seconds")
   }).pipe(quiet))
 
 it.live.each([{ cluster: "guess" }, { protocols: { oldest: 99, newest: 99 } }])(
