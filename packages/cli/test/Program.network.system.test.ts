@@ -10,6 +10,7 @@ import { Socket } from "effect/socket"
 import { TestConsole } from "effect/testing"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import { temporaryDirectory } from "../../sql/test/temporaryDirectory.ts"
 
 const transportWith = (options: Partial<SocketTransport.Options> = {}) =>
   SocketTransport.layer({ secret: Redacted.make("what every node knows"), connect: Socket.makeWebSocket, ...options })
@@ -45,6 +46,17 @@ it.live("operates a cluster whose addresses are URLs", () =>
     const moved = yield* effectRaft("transfer", "n2", "--nodes", `n1=${first}`)
     assert.strictEqual(moved.code, 0, moved.output)
     assert.match((yield* effectRaft("status", "--nodes", first)).output, /n2 .*leader/)
+  }).pipe(Effect.provideService(Program.Network, transportWith())))
+
+it.live("restores a backup for members whose addresses are URLs", () =>
+  Effect.gen(function*() {
+    const folder = yield* temporaryDirectory
+    const address = yield* start("n1")
+    const saved = yield* effectRaft("backup", `${folder}/backup`, "--nodes", address)
+    assert.strictEqual(saved.code, 0, saved.output)
+    const flags = ["--cluster", "restored", "--members", `n1=${address}`]
+    const restored = yield* effectRaft("restore", `${folder}/backup`, `${folder}/data`, ...flags)
+    assert.strictEqual(restored.code, 0, restored.output)
   }).pipe(Effect.provideService(Program.Network, transportWith())))
 
 it.live("reports a wrong secret", () =>
