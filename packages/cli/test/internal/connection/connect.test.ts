@@ -5,7 +5,7 @@ import * as RunningCluster from "../../RunningCluster.ts"
 
 const ids = ["n1-0000000a", "n2-0000000b", "n3-0000000c"]
 
-it.effect.each(["n1=a:1; n2=b:1", "a:1, b:1"])(
+it.effect.each(["n1=a:1; n2=b:1", "a:1, b:1", "a:1,b:1,", "a:1; b:1", "a:1\nb:1"])(
   "connects to the addresses in RAFT_PEERS=%s, whose names are not node IDs",
   (RAFT_PEERS) =>
     RunningCluster.seeded(Effect.gen(function*() {

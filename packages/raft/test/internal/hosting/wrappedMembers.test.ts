@@ -32,4 +32,11 @@ describe.each(Object.entries(providers))("a member list read by %s", (_, provide
       assert.strictEqual(bootstrap?.members.length, 2)
       assert.match(lines.join(), /RAFT_MEMBERS ends with a separator after n1, n2/)
     }))
+
+  it.effect("is described by its addresses in that warning if it has no IDs", () =>
+    Effect.gen(function*() {
+      const { layer, lines } = logged()
+      yield* EnvConfig.readClient.pipe(from("RAFT_MEMBERS=a:7101,b:7101,"), Effect.provide(layer))
+      assert.include(lines.join(), "RAFT_MEMBERS ends with a separator after a:7101, b:7101.")
+    }))
 })
