@@ -40,3 +40,8 @@ it("fails for a package without a license file", () => {
   const folder = install(root, "bare", { NOTICE: "A notice", "index.js": "" })
   assert.throws(() => licensesOf([join(folder, "index.js")]), "bare has no license file")
 })
+
+it("has the license of jsonc-parser, which get-tsconfig contains without a notice", () => {
+  const folder = install(root, "get-tsconfig", { LICENSE: "Its own license", "index.js": "" })
+  assert.match(licensesOf([join(folder, "index.js")]), /Its own license.*jsonc-parser.*Copyright \(c\) Microsoft/s)
+})

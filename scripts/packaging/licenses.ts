@@ -14,12 +14,22 @@ const isLicense = (file: string): boolean => /^(?:licen[cs]e|copying)/i.test(fil
 const noticesIn = (module: string): ReadonlyArray<string> =>
   readFileSync(module, "utf8").match(/^\/\*[^]*?\*\//gm)?.filter((comment) => comment.includes("Copyright")) ?? []
 
+/** For each package that has compiled other projects into its files without a notice, the names of those projects. */
+const embedded: ReadonlyMap<string, ReadonlyArray<string>> = new Map([["get-tsconfig", ["jsonc-parser", "slash"]]])
+
+/** Each file in `embedded` is a copy of the license file in that project's own package. */
+const embeddedIn = (name: string): ReadonlyArray<string> =>
+  (embedded.get(name) ?? []).flatMap((project) => [
+    `${name} contains ${project}, under this license:`,
+    readFileSync(join(import.meta.dirname, "embedded", `${project}.txt`), "utf8").trim()
+  ])
+
 const sectionOf = (folder: string, modules: ReadonlyArray<string>): string => {
   const { name, version } = manifestOf(folder)
   const files = readdirSync(folder).filter((file) => isLicense(file) || /notice/i.test(file))
   if (!files.some(isLicense)) throw new Error(`${name} has no license file, so a bundle must not contain it`)
   const texts = [...files.map((file) => readFileSync(join(folder, file), "utf8").trim()), ...modules.flatMap(noticesIn)]
-  return [`==== ${name} ${version} ====`, ...new Set(texts)].join("\n\n")
+  return [`==== ${name} ${version} ====`, ...new Set(texts), ...embeddedIn(name)].join("\n\n")
 }
 
 /** The text of the licenses for these modules, with one section for each installed package. */
