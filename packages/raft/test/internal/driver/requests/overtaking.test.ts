@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import { Replicated } from "effect-raft"
 import { TestClock } from "effect/testing"
 import { damagedError } from "../../../../src/internal/checks/divergence/divergenceAdvice.ts"
@@ -27,6 +27,19 @@ it("no read overtakes on a node that holds reads, rejects them, or is blocked", 
     assert.isFalse(make({ reads, isBlocked }).allows(3, Infinity))
   }
 })
+
+it.effect("no read overtakes an entry that a running caller of Raft.ready was promised", () =>
+  Effect.gen(function*() {
+    const overtaking = make({ reads: "Serve", isBlocked: false })
+    const allowed = () => [2, 3, 9].map((index) => overtaking.allows(index, Infinity))
+    const caller = yield* Effect.forkChild(Effect.never)
+    overtaking.promises.add(caller, 3)
+    assert.deepStrictEqual(allowed(), [false, true, true])
+    overtaking.promises.add(caller, 4)
+    assert.deepStrictEqual(allowed(), [false, false, false])
+    yield* Fiber.interrupt(caller)
+    assert.deepStrictEqual(allowed(), [true, true, true])
+  }))
 
 const alone: MixedCluster.NodeOf = (disk, options) => Replicated.node([FakePart.make(FakePart.Words, disk)], options)
 

@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Random } from "effect"
 import { ReadyPromises } from "../../../../src/internal/driver/requests/readyPromises.ts"
+import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
 
 it.effect("the index is the highest that a running fiber has been promised", () =>
   Effect.gen(function*() {
@@ -34,4 +35,17 @@ it.effect("a promise has ended when the parent of its fiber resumes", () =>
     const call = Effect.withFiber((fiber) => Effect.sync(() => promises.add(fiber, 7)))
     yield* Effect.timeout(Effect.andThen(Effect.yieldNow, call), "1 second")
     assert.strictEqual(promises.index, 0)
+  }))
+
+it.effect("health checks leave nothing in memory, whether they share a fiber or not", () =>
+  Effect.gen(function*() {
+    const promises = new ReadyPromises()
+    const probe = Effect.withFiber((fiber) => Effect.sync(() => promises.add(fiber, 7)))
+    collectGarbage()
+    const before = process.memoryUsage().heapUsed
+    for (let count = 0; count < 30_000; count++) yield* probe
+    for (let count = 0; count < 10_000; count++) yield* Effect.forkChild(probe, { startImmediately: true })
+    collectGarbage()
+    assert.isBelow(process.memoryUsage().heapUsed - before, 1024 * 1024)
+    assert.strictEqual(promises.index, 7)
   }))

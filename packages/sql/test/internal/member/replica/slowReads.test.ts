@@ -171,6 +171,27 @@ it.effect("a transaction is acknowledged before it is applied, unless that may t
     assert.isFalse(yield* isEarly({ hasTrial: true }))
   }))
 
+it.effect("an acknowledged transaction shares no commit with a later entry, which may be slow", () =>
+  Effect.gen(function*() {
+    const { reads, writer } = yield* make
+    let closed = 0
+    writer.pipeline.closeGroup = () => void closed++
+    for (const isSlow of [false, true]) {
+      writer.isSlow = isSlow
+      yield* reads.beforeEarlyReply(transaction, Effect.void)
+    }
+    assert.strictEqual(closed, 2)
+  }))
+
+it.effect("a transaction that is acknowledged at once keeps stale queries from overtaking it", () =>
+  Effect.gen(function*() {
+    const { read, reads, writer } = yield* make
+    writer.isSlow = false
+    yield* reads.beforeEarlyReply(transaction, Effect.never)
+    writer.isSlow = true
+    assert.isFalse(isDone(yield* fork(read(undefined, stale))))
+  }))
+
 it.effect("a follower that exceeds maxAge during a slow entry catches up with a linearizable read", () =>
   Effect.gen(function*() {
     const { reads, writer } = yield* make
@@ -251,4 +272,32 @@ it.effect("only a Busy error names the slow statement, and only to a caller that
     assert.include((yield* errorFor(busy, true)).message, "UPDATE orders")
     assert.strictEqual(yield* errorFor(busy, false), busy)
     assert.strictEqual(yield* errorFor(unknown, true), unknown)
+  }))
+
+it.effect("a transaction's Busy error names the slow statement, if there is one", () =>
+  Effect.gen(function*() {
+    const { reads, writer } = yield* make
+    const busy = new Busy({ retryAfter: 1 })
+    const inner: Partial<Backend> = { execute: () => Effect.fail(busy), check: () => Effect.fail(busy) }
+    const backend = reads.extend(inner as Backend, nodeRead)
+    const calls: Array<Effect.Effect<unknown, Error>> = [
+      backend.execute(transaction, request("SELECT 1")),
+      backend.check(transaction, {})
+    ]
+    const errors = Effect.provideService(Effect.forEach(calls, Effect.flip), SeesOtherStatements, true)
+    for (const error of yield* errors) assert.strictEqual(error, busy)
+    writer.stuck.outline = "UPDATE orders"
+    for (const error of yield* errors) assert.include(error.message, "UPDATE orders")
+  }))
+
+it.effect("a stale query that may not overtake tries again once per second", () =>
+  Effect.gen(function*() {
+    const { reads, writer } = yield* make
+    let attempts = 0
+    writer.pipeline.flush = () => void attempts++
+    yield* TestClock.setTime(1000)
+    yield* fork(reads.extendRead(nodeRead, 5000)(undefined, { ...stale, maxAge: 500 }))
+    attempts = 0
+    yield* TestClock.adjust(3000)
+    assert.strictEqual(attempts, 3)
   }))
