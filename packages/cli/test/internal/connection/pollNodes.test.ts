@@ -219,6 +219,8 @@ it.effect("a backup fails if it could miss an acknowledged command", () =>
     const [code, message] = yield* failureOf(undefined, { n1: {}, n2: { term: 2 }, n3: { term: 2 } })
     assert.strictEqual(code, 2)
     assert.include(message, "no quorum is reachable")
+    const [, forwarded] = yield* failureOf(undefined, { n1: {} })
+    assert.match(String(forwarded), /this machine cannot reach n2 at n2, n3 at n3\..*port forward.*--nodes/)
     assert.deepStrictEqual(yield* failureOf("n2", { n1: {}, n2: { applied: 5 } }), [
       1,
       "Nothing was backed up: n2 has not yet applied acknowledged entry 7"

@@ -79,6 +79,18 @@ describe("an operator that downloads a snapshot", () => {
       assert.include((yield* result(Effect.flip(Stream.runDrain(late.bytes)))).message, "a newer snapshot replaced")
     })))
 
+  it.effect("stops delaying snapshots when its reader ends early, fails or is interrupted", () =>
+    TestNodes.seeded(Effect.gen(function*() {
+      const { node, raft } = yield* start
+      for (const reader of [Effect.succeed(false), Effect.fail("full"), Effect.never]) {
+        const { bytes } = yield* result(node.readSnapshot)
+        yield* result(Effect.ignore(Effect.timeout(Stream.runForEachWhile(bytes, () => reader), 100)))
+        yield* result(raft.propose("later"))
+        const [time] = yield* result(Effect.timed(raft.snapshot))
+        assert.isBelow(Duration.toMillis(time), 1000)
+      }
+    })))
+
   it.effect("times out if it stops reading, and then gets an error that the snapshot was replaced", () =>
     TestNodes.seeded(Effect.gen(function*() {
       const { node, raft } = yield* start
