@@ -42,8 +42,19 @@ export const fileNow = Effect.fnUntraced(function*(pattern: string, isSeries: bo
 
 interface Listed {
   readonly name: string
+  readonly file: string
   readonly description: Backup.Description
 }
+
+/** The readable backups of a cluster in a series, in the order of their timestamps. */
+export const list = Effect.fnUntraced(function*(pattern: string, cluster: string) {
+  const names = yield* (yield* FileSystem.FileSystem).readDirectory(dirname(pattern))
+  const listed = yield* Effect.forEach(names.filter(matchersOf(pattern).isBackup).toSorted(), (name) => {
+    const file = join(dirname(pattern), name)
+    return Effect.option(Effect.map(Backup.describe(file), (description): Listed => ({ name, file, description })))
+  })
+  return listed.flatMap(Option.toArray).filter(({ description }) => description.cluster === cluster)
+})
 
 /**
  * Whether a backup is newer than another by both timestamp and log position. Neither is reliable alone: the local clock
@@ -65,23 +76,15 @@ export const prune = Effect.fnUntraced(
   ) {
     const files = yield* FileSystem.FileSystem
     const directory = dirname(pattern)
-    const { isBackup, isTemporary } = matchersOf(pattern)
+    const { isTemporary } = matchersOf(pattern)
     const names = yield* files.readDirectory(directory)
     const { cluster } = yield* Backup.describe(newest)
-    const listed = yield* Effect.forEach(
-      names.filter(isBackup),
-      (name) =>
-        Effect.option(
-          Effect.map(Backup.describe(join(directory, name)), (description): Listed => ({ name, description }))
-        )
-    )
-    const sameCluster = listed.flatMap(Option.toArray).filter(({ description }) => description.cluster === cluster)
+    const sameCluster = yield* list(pattern, cluster)
     const old = sameCluster
       .filter((each) =>
         each.name !== basename(newest) && sameCluster.filter((other) => isNewer(other, each)).length >= keep
       )
       .map(({ name }) => name)
-      .toSorted()
       .slice(keepsOldest ? 1 : 0)
     // A temporary file may belong to a running backup, so delete it only if that backup would already have expired.
     const temporaries = names.filter((temporary) =>

@@ -6,6 +6,7 @@
  * could then fix that row, and the comparison would pass.
  */
 import type * as SqlOperator from "@effect-raft/sql/SqlOperator"
+import type * as Backup from "@effect-raft/storage/Backup"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -15,6 +16,7 @@ import { judge, type MemberHash, scanTimeout, seeAlarms } from "../console/compa
 import * as DataMembers from "../console/dataMembers.ts"
 import { sqlPart } from "../diagnostics/recoveryReach.ts"
 import { tryLoad } from "../load.ts"
+import type { Verdict } from "./verify.ts"
 
 export type Comparison =
   /** No comparison is needed. For example, only one member has the database, or the user passed `--skip-compare`. */
@@ -121,3 +123,13 @@ export const objectionTo = (comparison: Comparison, node: string): string | unde
   if (missing.length > 0) return `${missing.join(", ")} returned no hash`
   return confirmed.includes(node) ? undefined : `${node} returned no hash`
 }
+
+/** A comparison says nothing about a backup that has no database, or whose cluster has one member. */
+export const relevantTo = (comparison: Comparison, { members }: Backup.Description, verdict: Verdict): Comparison =>
+  verdict.database !== "none" && members.length > 1 ? comparison : unneeded
+
+/**
+ * Some setups, such as directory backups, can never compare the members' rows. Their backups are still pruned so that
+ * the disk does not fill up, but the oldest backup is kept as a fallback.
+ */
+export const keepsOldest = (comparison: Comparison) => comparison._tag === "Unsupported"

@@ -12,6 +12,11 @@ const errnoMessages: ReadonlyMap<unknown, string> = new Map([
   ["ENOSPC", "no space left on device"]
 ])
 
+const codeOf = (cause: unknown): unknown =>
+  typeof cause === "object" && cause !== null && "code" in cause ? cause.code : undefined
+
 /** Describes an error of `node:fs` if the user can fix it. */
-export const describeErrno = (cause: unknown): string | undefined =>
-  typeof cause === "object" && cause !== null && "code" in cause ? errnoMessages.get(cause.code) : undefined
+export const describeErrno = (cause: unknown): string | undefined => errnoMessages.get(codeOf(cause))
+
+/** Whether an error of `node:fs` means that the disk is full, or that the user's quota is used up. */
+export const isFull = (cause: unknown): boolean => ["ENOSPC", "EDQUOT"].includes(String(codeOf(cause)))
