@@ -127,6 +127,21 @@ describe("a new state schema", () => {
       assert.isFalse((yield* rehearse(deployed, defaulted({ note: 5 }), log)).rollback.isPossible)
     }))
 
+  it.effect("always rolls back if it renames a field in code only", () =>
+    Effect.gen(function*() {
+      const Kept = Struct({ a: Int, n: Int, z: Schema.String })
+      const Renamed = Struct({ a: Int, k: Int, z: Schema.String }).pipe(Schema.encodeKeys({ k: "n" }))
+      const tableOf = (row: Codec) => {
+        const Rows = Table.schema(Int, row, { indexes: {} })
+        return service(Struct({ rows: Rows }), { rows: Table.empty(Rows) })
+      }
+      const report = yield* rehearse(tableOf(Kept), tableOf(Renamed), log, { rows: [[1, { a: 1, n: 2, z: "" }]] })
+      assert.deepStrictEqual([found(report), report.rollback], [[], { isPossible: true }])
+      const Noted = Struct({ ...Kept.fields, note: Schema.optionalKey(Int) })
+      const inText = yield* rehearse(tableOf(Schema.fromJsonString(Kept)), tableOf(Schema.fromJsonString(Noted)), log)
+      assert.include(inText.rollback.reason, "only until")
+    }))
+
   it.effect("does not roll back if a new `onDue` stores a new variant", () =>
     Effect.gen(function*() {
       const timed = (result: string) => ({

@@ -1,5 +1,6 @@
 /** Finds out whether the deployed release could follow the new one. */
 import * as Result from "effect/Result"
+import { differOnlyInNames } from "../schema/ast/fingerprint.ts"
 import { timeUseOf } from "../service/definition/timeOptions.ts"
 import type { Lockstep } from "./lockstep.ts"
 import type { ServicePair } from "./servicePair.ts"
@@ -39,10 +40,13 @@ const findObstacle = (lockstep: Lockstep): string | undefined => {
   return pairs.reduce<string | undefined>((found, pair) => found ?? obstacleOf(pair, lockstep), undefined)
 }
 
+const mayStoreMore = ({ isSameFormat, next, old }: ServicePair): boolean =>
+  !isSameFormat && !differOnlyInNames(old.service.described.state, next.service.described.state)
+
 /** The calls after which the deploy is final, although the logged calls leave the way back open. */
 const finalCallsOf = ({ next, old, pairs }: Lockstep): ReadonlyArray<string> => [
   ...next.slots.filter(({ id }) => !old.slots.some((slot) => slot.id === id)).map(({ id }) => `${id} is used`),
-  ...pairs.filter(({ isSameFormat }) => !isSameFormat)
+  ...pairs.filter(mayStoreMore)
     .map(({ id }) => `${id} stores a field or variant that the deployed state schema lacks, if it has added one`)
 ]
 

@@ -19,12 +19,25 @@ const maxVisits = 100_000
  */
 export const fingerprint = (schema: Codec): string => {
   const budget = { visits: maxVisits }
-  const json = jsonOf(Schema.toEncoded(Schema.toCodecJson(schema)).ast, [], budget)
+  const json = jsonOf(jsonAstOf(schema), [], budget)
   return [
     budget.visits < 0 ? outlineOf(schema.ast) : json,
     typesOf(schema.ast, new Set()).join(),
     ...transformedIn(schema.ast).map(outlineOf)
   ].join(" ")
+}
+
+const jsonAstOf = (schema: Codec): SchemaAST.AST => Schema.toEncoded(Schema.toCodecJson(schema)).ast
+
+/**
+ * Whether two schemas store the same JSON, and their values differ at most in the names of fields, as after
+ * `Schema.encodeKeys`. The JSON alone does not tell, because a transformation may hide a new field in a string.
+ */
+export const differOnlyInNames = (one: Codec, other: Codec): boolean => {
+  const budget = { visits: 4 * maxVisits }
+  const stored = (schema: Codec) => jsonOf(jsonAstOf(schema), [], budget)
+  const decoded = (schema: Codec) => jsonOf(jsonAstOf(Schema.toType(schema)), [], budget, () => "")
+  return stored(one) === stored(other) && decoded(one) === decoded(other) && budget.visits >= 0
 }
 
 /** Returns the schemas whose JSON may hide their structure, as `Schema.fromJsonString` does. */
@@ -48,20 +61,25 @@ const outlineOf = (root: SchemaAST.AST): string => {
 }
 
 /** `ancestors` are the enclosing schemas, used to detect recursion. */
-const jsonOf = (ast: SchemaAST.AST, ancestors: ReadonlyArray<SchemaAST.AST>, budget: { visits: number }): string => {
+const jsonOf = (
+  ast: SchemaAST.AST,
+  ancestors: ReadonlyArray<SchemaAST.AST>,
+  budget: { visits: number },
+  nameOf: (name: PropertyKey) => string = String
+): string => {
   if (--budget.visits < 0) return ""
   if (ancestors.includes(ast)) return `^${ancestors.indexOf(ast)}`
   const all = (parts: ReadonlyArray<SchemaAST.AST>) =>
-    parts.map((part) => jsonOf(part, [...ancestors, ast], budget)).join()
+    parts.map((part) => jsonOf(part, [...ancestors, ast], budget, nameOf)).join()
   switch (ast._tag) {
     case "Objects":
-      return `{${ast.propertySignatures.map(({ name }) => JSON.stringify(String(name))).join()}:${all(partsOf(ast))}}`
+      return `{${ast.propertySignatures.map(({ name }) => JSON.stringify(nameOf(name))).join()}:${all(partsOf(ast))}}`
     case "Arrays":
       return `[${ast.elements.length}:${all(partsOf(ast))}]`
     case "Union":
       return `(${all(ast.types)})`
     case "Suspend":
-      return jsonOf(ast.thunk(), ancestors, budget)
+      return jsonOf(ast.thunk(), ancestors, budget, nameOf)
     case "Literal":
       return JSON.stringify(String(ast.literal))
     default:
