@@ -29,23 +29,28 @@ describe("a lost row", () => {
     {
       name: "keys that collide in a convert",
       step: Migration.convert(State, State, lowerAll),
+      row: `"<redacted>"`,
       problems: ["KeysCollide 1"]
     },
     {
       name: "keys that collide in a migrateFrom",
       step: Replicated.migrateFrom(State, lowerAll),
+      row: `"<redacted>"`,
       problems: ["KeysCollide 1"]
     },
     { name: "a filter", step: rebuild((rows) => [...rows].slice(1)), problems: [] },
     { name: "a merge", step: rebuild((rows) => new Map(lower(rows))), problems: [] }
-  ])("is shown without its secret after $name", ({ problems, step }) =>
-    Effect.map(deploy(step), (report) => {
-      assert.deepStrictEqual(found(report), problems)
-      assert.deepStrictEqual(report.rows, [{ service: "app/Shop", path: "state.users", before: 2, after: 1 }])
-      assert.deepStrictEqual(report.steps?.map(({ discarded, example }) => [discarded, example]), [
-        [1, `state.users at the key "Ann": {"credit":7,"token":"<redacted>"} becomes nothing`]
-      ])
-    }))
+  ])(
+    "is shown without its secret after $name",
+    ({ problems, row = `{"credit":7,"token":"<redacted>"}`, step }) =>
+      Effect.map(deploy(step), (report) => {
+        assert.deepStrictEqual(found(report), problems)
+        assert.deepStrictEqual(report.rows, [{ service: "app/Shop", path: "state.users", before: 2, after: 1 }])
+        assert.deepStrictEqual(report.steps?.map(({ discarded, example }) => [discarded, example]), [
+          [1, `state.users at the key "Ann": ${row} becomes nothing`]
+        ])
+      })
+  )
 
   it.effect("is blamed on the step in which the keys collide", () =>
     Effect.map(deploy(Migration.remove("users.credit"), rebuild(lower)), ({ problems: [problem] }) => {

@@ -50,7 +50,7 @@ const newStepsOf = (deployed: HostedService, next: HostedService): ReadonlyMap<S
   for (const entry of next.migrations?.slice(versionOf(deployed) - 1) ?? []) {
     const steps = stepsOf(entry)
     if (steps === undefined) {
-      const whole: Step = { _tag: "convert", from: entry.schema, to: entry.schema, compute: (state) => state }
+      const whole: Step = { _tag: "convert", from: entry.schema, to: next.described.state, compute: (state) => state }
       return calls.set(whole, "Replicated.migrateFrom(…)")
     }
     // The copy tells two uses of one step apart.

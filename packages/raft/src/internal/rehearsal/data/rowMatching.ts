@@ -10,12 +10,14 @@ export type Match = readonly [was: Row | undefined, is: Row | undefined]
 
 type Identify = (row: Row) => unknown
 
+type Identities = readonly [stored: Identify, migrated: Identify]
+
 const hasKeys = ({ kind }: Collection): boolean => kind === "Map" || kind === "Record"
 
 const byKey = ({ key: ast }: Collection): Identify => ([key]) => isObject(key) ? Values.textOf([ast, key]) : key
 
 /** Identifies a row by the fields that both versions have, apart from those that a step targets. */
-const byContent = (from: Collection, to: Collection, scope: StepScope): readonly [Identify, Identify] => {
+const byContent = (from: Collection, to: Collection, scope: StepScope): Identities => {
   const [stored, migrated] = [fieldsOf(from.row), fieldsOf(to.row)]
   if (stored === undefined || migrated === undefined) {
     return [([, row]) => Values.textOf([from.row, row]), ([, row]) => Values.textOf([to.row, row])]
@@ -33,7 +35,7 @@ const byContent = (from: Collection, to: Collection, scope: StepScope): readonly
 /** Matches the rows with equal identities, and returns the other rows of each side. */
 function* matchBy(
   [stored, migrated]: readonly [ReadonlyArray<Row>, ReadonlyArray<Row>],
-  [identifyStored, identifyMigrated]: readonly [Identify, Identify]
+  [identifyStored, identifyMigrated]: Identities
 ): Generator<Match, readonly [ReadonlyArray<Row>, ReadonlyArray<Row>]> {
   if (stored.length === 0 || migrated.length === 0) return [stored, migrated]
   const candidates = Map.groupBy(migrated.toReversed(), identifyMigrated)
@@ -44,6 +46,34 @@ function* matchBy(
     else yield [row, found]
   }
   return [unmatched, [...candidates.values()].flat().toReversed()]
+}
+
+/** Each pair of identities matches the rows that the earlier ones have left over. */
+function* matchInTurn(
+  from: Collection,
+  to: Collection,
+  ...identities: ReadonlyArray<Identities>
+): Generator<Match, void> {
+  let others: readonly [ReadonlyArray<Row>, ReadonlyArray<Row>] = [from.entries, to.entries]
+  for (const each of identities) others = yield* matchBy(others, each)
+  const [lost, added] = others
+  for (const row of lost) yield [row, undefined]
+  for (const row of added) yield [undefined, row]
+}
+
+/**
+ * Matches the rows of a step that only moves and drops rows, or returns undefined. If a step lowers the keys "ann" and
+ * "Ann", the key "ann" may get the other row, and a match by key would take the surviving row for the lost one.
+ */
+const matchUnchanged = (
+  from: Collection,
+  to: Collection,
+  [stored, migrated]: Identities
+): ReadonlyArray<Match> | undefined => {
+  const withKey = (collection: Collection, content: Identify): Identify => (row) =>
+    JSON.stringify([Values.textOf([collection.key, row[0]]), content(row)])
+  const all = [...matchInTurn(from, to, [withKey(from, stored), withKey(to, migrated)], [stored, migrated])]
+  return all.every(([was]) => was !== undefined) ? all : undefined
 }
 
 const haveSameKeys = (from: Collection, to: Collection): boolean =>
@@ -59,11 +89,10 @@ export function* match(from: Collection, to: Collection, scope: StepScope): Gene
     for (const [at, row] of from.entries.entries()) yield [row, to.entries[at]]
     return
   }
-  const all = [from.entries, to.entries] as const
-  const others = hasKeys(from) && hasKeys(to) ? yield* matchBy(all, [byKey(from), byKey(to)]) : all
-  const [lost, added] = yield* matchBy(others, byContent(from, to, scope))
-  for (const row of lost) yield [row, undefined]
-  for (const row of added) yield [undefined, row]
+  const content = byContent(from, to, scope)
+  if (!hasKeys(from) || !hasKeys(to)) return yield* matchInTurn(from, to, content)
+  const unchanged = to.entries.length < from.entries.length ? matchUnchanged(from, to, content) : undefined
+  yield* unchanged ?? matchInTurn(from, to, [byKey(from), byKey(to)], content)
 }
 
 /** Whether a row has got another key. A position in an array or set is no key. */

@@ -58,6 +58,20 @@ describe("the steps on a field", () => {
     assert.deepStrictEqual(examples, ["state.users.credit at the key 0: 7 becomes 0"])
   })
 
+  it.each<readonly [string, Schema.Codec<unknown, unknown>, unknown, unknown]>([
+    ["null", Schema.NullOr(Schema.Int), null, 15],
+    ["None", Schema.Option(Schema.Int), Option.none(), Option.some(15)]
+  ])("takes %s for an absent value", (_, credit, empty, value) => {
+    const state = users(Schema.Struct({ name, credit }), { name: "a", credit: empty }, { name: "b", credit: value })
+    const outcomes = [
+      deploy(state, users(Schema.Struct({ name })), [Migration.remove("users.credit")]),
+      deploy(state, users(User), [Migration.set("users.credit", Schema.Int, {}, () => 0)]),
+      deploy(state, state, [Migration.set("users.credit", credit, {}, () => empty)])
+    ]
+    assert.deepStrictEqual(outcomes.map(({ counts }) => counts), [[[0, 0, 1]], [[1, 1, 0]], [[0, 0, 1]]])
+    for (const { examples } of outcomes) assert.match(examples[0] ?? "", /at the key 1: .*15.* becomes/)
+  })
+
   it("counts each step of an entry, and follows the renames between them", () => {
     const People = Table.schema(Schema.Int, Schema.Struct({ title: name, tags: Schema.Array(name) }), { indexes: {} })
     const result = deploy(
@@ -211,6 +225,26 @@ describe("the steps on a whole collection", () => {
     }
   })
 
+  it("shows the value that is overwritten under a key which another row had already", () => {
+    const Credits = Schema.ReadonlyMap(name, Schema.Int)
+    const state = [Credits, new Map([["ann", 3], ["Ann", 7], ["bob", 7]])] as const
+    const lower = Migration.convert(
+      Credits,
+      Credits,
+      (all) => new Map([...all].map(([key, n]) => [key.toLowerCase(), n]))
+    )
+    const { counts, examples } = deploy(state, state, [lower])
+    assert.deepStrictEqual([counts, examples], [[[0, 1, 1]], [`state at the key "ann": 3 becomes nothing`]])
+  })
+
+  it("recognizes the rows by their keys if a step changes some and discards others", () => {
+    const Credits = Schema.ReadonlyMap(name, Schema.Int)
+    const state = [Credits, new Map([["a", 1], ["b", 2], ["c", 3]])] as const
+    const double = Migration.convert(Credits, Credits, () => new Map([["a", 2], ["b", 4]]))
+    const { counts, examples } = deploy(state, state, [double])
+    assert.deepStrictEqual([counts, examples], [[[0, 2, 1]], [`state at the key "c": 3 becomes nothing`]])
+  })
+
   it("shows a new key if no row is lost", () => {
     const Users = stored[0].fields.users
     const shift = Migration.set(
@@ -240,5 +274,47 @@ describe("the steps on a whole collection", () => {
       Migration.convert(Named[0], Named[0], (state) => state)
     ])
     assert.deepStrictEqual(counts, [[0, 0, 2], [0, 0, 0]])
+  })
+})
+
+describe("a plain value that a step relates to a secret", () => {
+  const token = Schema.RedactedFromValue(Schema.String)
+  const hash = (password: string) => Redacted.make(`${password.length}`)
+  const [Plain, Hashed] = [Schema.Struct({ password: name }), Schema.Struct({ hash: token })]
+  const assertHidden = ({ examples }: ReturnType<typeof deploy>) => {
+    assert.include(examples.join(), "<redacted>")
+    assert.notInclude(examples.join(), "hunter")
+  }
+
+  it.each([
+    Migration.convert(Plain, Hashed, ({ password }) => ({ hash: hash(password) })),
+    Replicated.migrateFrom(Plain, ({ password }) => ({ hash: hash(password) }))
+  ])("is hidden if a conversion hashes it, case %#", (step) => {
+    assertHidden(deploy([Plain, { password: "hunter1" }], [Hashed, { hash: hash("") }], [step]))
+  })
+
+  it("is hidden if a conversion derives it from the secret", () => {
+    const step = Migration.convert(Hashed, Plain, (state) => ({ password: `?key=${Redacted.value(state.hash)}` }))
+    const [Both, secret] = [Schema.Struct({ ...Hashed.fields, url: name }), { hash: Redacted.make("hunter1") }]
+    const copy = Migration.convert(Hashed, Both, (state) => ({ ...state, url: Redacted.value(state.hash) }))
+    assertHidden(deploy([Hashed, secret], [Plain, { password: "" }], [step]))
+    assertHidden(deploy([Hashed, secret], [Both, { ...secret, url: "" }], [copy]))
+  })
+
+  it("is hidden in a discarded row", () => {
+    const Rows = Schema.Array(Schema.Struct({ password: name, token }))
+    const rows = [Rows, [{ password: "hunter1", token: hash("") }]] as const
+    const next = [Schema.Array(Hashed), []] as const
+    assertHidden(deploy(rows, next, [Migration.convert(Rows, next[0], () => [])]))
+    const Before = Schema.Struct({ users: Schema.Array(Plain) })
+    assertHidden(deploy(
+      [Before, { users: [{ password: "hunter1" }] }],
+      [Schema.Struct({ users: next[0] }), { users: [] }],
+      [
+        Migration.set("users", Before.fields.users, {}, () => []),
+        Migration.set("users.hash", token, { row: Plain.fields }, ({ password }) => hash(password)),
+        Migration.remove("users.password")
+      ]
+    ))
   })
 })
