@@ -100,3 +100,22 @@ it.effect("a part that was too slow for its first comparison is compared without
     assert.deepStrictEqual(yield* alarms, [])
     yield* eventually(Effect.sync(() => follower!.disk.discards === 1))
   })))
+
+it.effect("a tie's alarm ends once the late member's hash decides the vote", () =>
+  seeded(Effect.gen(function*() {
+    const cluster = yield* MixedCluster.make({ config: { electionTimeout: 2000 } })
+    const { alarms, followers: [wrong, late], leader, network, start, stop } = cluster
+    const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(50), millis / 50)
+    yield* run(leader.words.propose("a"))
+    yield* pass(3000)
+    yield* stop(wrong!.id)
+    wrong!.disk.content.items[0] = "changed"
+    yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.ignore(leader.counter.Add({ amount: 1 })), 50)))
+    yield* network.isolate(late!.id)
+    yield* start(wrong!.id)
+    yield* pass(1800)
+    assert.include((yield* alarms).join(), "no majority agrees")
+    yield* network.heal
+    yield* pass(10_000)
+    assert.deepStrictEqual([wrong!.disk.content.items, yield* alarms], [["a"], []])
+  })))
