@@ -108,3 +108,42 @@ describe("an operator", () => {
     assert.deepStrictEqual(members, ["n1 a", "n2 b", "n3 c"])
   })
 })
+
+describe("a client with bare addresses", () => {
+  it.effect("tries them before the address that a member reports", () =>
+    Effect.gen(function*() {
+      const { connections, dialled, disconnect } = make([{ address: "a" }, { address: "b" }])
+      connections.updateMembers([{ id: "n1", address: "inside" }])
+      assert.strictEqual(yield* connections.reach("n1"), "n1")
+      disconnect()
+      yield* connections.reach("n1")
+      assert.deepStrictEqual(dialled, ["a", "b", "b"])
+    }))
+
+  it.effect("does not take another member for the one that it wants, and reports that member's error", () =>
+    Effect.gen(function*() {
+      const { connections, dialled } = make([{ address: "a" }, { address: "b" }])
+      connections.updateMembers([{ id: "n1", address: "inside" }, { id: "n2", address: "c" }])
+      assert.strictEqual((yield* Effect.flip(connections.reach("n2"))).detail, "not at c")
+      assert.strictEqual(yield* connections.reach("n1"), "n1")
+      assert.deepStrictEqual(dialled, ["a", "b", "c"])
+    }))
+
+  it.effect("waits only once for one that is unresponsive", () =>
+    Effect.gen(function*() {
+      const { connections, dialled } = make([{ address: "silent" }])
+      connections.updateMembers([{ id: "n1", address: "b" }, { id: "n2", address: "c" }])
+      yield* Effect.forkChild(Effect.timeoutOption(connections.reach("n2"), 500), { startImmediately: true })
+      yield* TestClock.adjust(500)
+      assert.strictEqual(yield* connections.reach("n1"), "n1")
+      assert.deepStrictEqual(dialled, ["silent", "b"])
+    }))
+
+  it.effect("dials only the member if the members report the same addresses", () =>
+    Effect.gen(function*() {
+      const { connections, dialled } = make([{ address: "a" }, { address: "c" }, { address: "b" }])
+      connections.updateMembers([{ id: "n1", address: "b" }, { id: "n2", address: "a" }])
+      yield* connections.reach("n1")
+      assert.deepStrictEqual(dialled, ["b"])
+    }))
+})
