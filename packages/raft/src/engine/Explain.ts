@@ -68,8 +68,9 @@ export interface Explanation {
    */
   readonly blocked?: string | null
   /**
-   * Whether reads and `Raft.ready` wait until the node has checked its state, for example after a restart with an
-   * edited handler. Absent if the explanation comes from an older version or from the engine alone.
+   * Whether `Raft.ready` waits until the node has checked its state, for example after a restart with an edited
+   * handler. Reads wait too, except during the probation of a new SQLite version. Absent if the explanation comes from
+   * an older version or from the engine alone.
    */
   readonly holdsReads?: boolean
   /** For whom a node with edited handlers waits before it serves, if it does. `reasons` includes it. */

@@ -100,3 +100,13 @@ it.effect("an upgraded member without a leader serves stale reads", () =>
     const { raft } = yield* restart("n1", 17)
     assert.isTrue(Option.isSome(yield* Effect.timeoutOption(raft.read(undefined, { consistency: "stale" }), 500)))
   })))
+
+it.effect("a member's explanation reports the probation for as long as its readiness probe waits", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { isReadyWithin, node, restart } = yield* setUp()
+    yield* restart("n1", 17)
+    assert.isFalse(yield* isReadyWithin("n1", 1.5))
+    assert.isTrue((yield* node("n1").raft.explain()).holdsReads)
+    assert.isTrue(yield* isReadyWithin("n1", 10))
+    assert.isFalse((yield* node("n1").raft.explain()).holdsReads)
+  })))
