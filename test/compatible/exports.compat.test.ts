@@ -39,6 +39,9 @@ const widerIndexes = [
 /** `work` has a new optional flag. Applications run this command, and do not construct its flags. */
 const workFlag = /Running(?:\.|: )commands cannot be used as before\. Property 'showsRedacted' is missing/
 
+/** This lists all commands for a running cluster, so it grows with new ones, such as `erase` in 0.12.0. */
+const newCommand = /Running(?:\.|: )commands cannot be used as before\. Source has \d+ element/
+
 /** Allowed differences from the releases before 0.7.0, each with its reason. */
 const acceptedBefore070 = [
   // Only `Replicated.Service` creates these classes. Their functions have gained arguments, and may return more.
@@ -57,8 +60,6 @@ const acceptedBefore070 = [
   /LastResort(?:\.|: )command cannot be used as before\. (?:Property 'execute' is missing|.*: dryRun, execute)/,
   /(?:Backup|Restore)(?:\.|: )command cannot be used as before\. Property '(?:snapshotUrl|restoreId)' is missing/,
   /Running(?:\.|: )commands cannot be used as before\. Property 'json' is missing/,
-  // This lists all commands for a running cluster, so it grows with new ones.
-  /Running(?:\.|: )commands cannot be used as before\. Source has \d+ element/,
   // These services are part of `Command.Environment`, so every application that runs a command provides them.
   /command cannot be used as before\. Type '(?:Stdio|FileSystem)' is (?:not assignable to type 'never'|missing)/,
   // The commands have new errors. Applications pass these services on, and do not call them.
@@ -115,6 +116,7 @@ describe("exports", () => {
     assert.isAtLeast(packages.length, 5)
     const problems = compare(packages, old, current, join(work, release, "packages"))
     const accepted = [
+      newCommand,
       ...releasesSince("0.10.0").includes(release) ? [] : [newestLevel, workFlag],
       ...releasesSince("0.9.0").includes(release) ? [] : widerIndexes,
       ...releasesSince("0.7.0").includes(release) ? [] : acceptedBefore070

@@ -37,6 +37,8 @@ export interface SnapshotStore {
   readonly readSnapshot: Storage["Service"]["readSnapshot"]
   /** The older snapshots and the current one. */
   readonly retained: () => ReadonlyArray<RetainedSnapshot>
+  /** Durably deletes the snapshots before `index`, regardless of `snapshotsKept`. Never deletes the current one. */
+  readonly removeBefore: (index: LogPosition.Index) => Effect.Effect<void, StorageError>
   /** Sets aside the snapshots that are ahead of the log. Runs only once. */
   readonly setAsideOrphans: Effect.Effect<void, StorageError>
   /** Deletes the files that a crash left in the directory. */
@@ -99,6 +101,7 @@ export const open = Effect.fnUntraced(
       prepare: (snapshot) => store.prepare(snapshot),
       makeCurrent: (snapshot) => store.makeCurrent(snapshot),
       retained: () => store.retained(),
+      removeBefore: (index) => store.removeBefore(index),
       readSnapshot: (snapshot, offset, length) => store.read(snapshot, offset, length),
       removeLeftovers: Effect.forEach(leftovers, (each) => Effect.ignore(disk.remove(join(directory, each))), {
         discard: true
@@ -143,6 +146,20 @@ class Store {
   retained(): ReadonlyArray<RetainedSnapshot> {
     return this.#retained ??= [...this.#older, this.#current?.name].filter((name) => name !== undefined)
       .map((name) => ({ index: indexIn(name), takenAt: FileStats.modifiedAt(join(this.#directory, name)) }))
+  }
+
+  /** Lists the directory, so that it also finds a file whose deletion has failed before. */
+  removeBefore(index: LogPosition.Index): Effect.Effect<void, StorageError> {
+    return Effect.gen({ self: this }, function*() {
+      const limit = Math.min(index, this.#current?.snapshot.index ?? 0)
+      for (const name of yield* this.#disk.list(this.#directory)) {
+        if (!isName(name) || !(indexIn(name) < limit)) continue
+        yield* this.#disk.remove(join(this.#directory, name))
+        this.#older = this.#older.filter((each) => each !== name)
+        this.#retained = undefined
+      }
+      yield* this.#disk.syncDirectory(this.#directory)
+    })
   }
 
   /** Writes a local snapshot. The temporary file has a fixed name, because only one snapshot is taken at a time. */

@@ -80,6 +80,16 @@ export const open = Effect.fnUntraced(function*(path: string, identity: Identity
       const { recovered: { snapshot }, since: takenAt } = storage.state
       return snapshot === undefined ? [] : [{ index: snapshot.index, takenAt }]
     },
+    erasure: {
+      prefix: `${path}-`,
+      withFreeSpace: path,
+      logFileWith: ({ index }) =>
+        sweep(storage).pipe(
+          Effect.andThen(() => database.run("read", [Tables.findSlabUpTo(index)])),
+          Effect.map(([rows = []]) => rows.length > 0 ? path : undefined)
+        ),
+      removeSnapshotsBefore: () => sweep(storage)
+    },
     keepAlarms: (text) => Effect.asVoid(database.run("keep alarms", [MetadataRows.alarms(text)]))
   }
   return opened
@@ -152,11 +162,8 @@ const write = (storage: OpenStorage, writes: ReadonlyArray<StorageWrite>): Effec
     if (isMoved || writes.some(({ chunk }) => chunk?.offset === 0)) yield* removeUnused(storage)
   })
 
-/**
- * Deletes unused rows in the background, in small transactions, because a large one would stall log writes. If the
- * storage closes first, the next `open` resumes the work.
- */
-const removeUnused = ({ database, scope, snapshots, state, sweeping }: OpenStorage): Effect.Effect<void> => {
+/** Deletes unused rows in small transactions, because a large one would stall log writes. */
+const sweep = ({ database, snapshots, state, sweeping }: OpenStorage): Effect.Effect<void, StorageError> => {
   const sweepBatch = Effect.suspend(() =>
     database.run("sweep", [
       Tables.sweepEntries(state.recovered.log.boundary.index),
@@ -166,12 +173,16 @@ const removeUnused = ({ database, scope, snapshots, state, sweeping }: OpenStora
   return sweepBatch.pipe(
     Effect.repeat({ while: (deleted) => deleted.some((rows) => rows.length > 0) }),
     sweeping.withPermit,
-    // Ignore a failed sweep, because the next write reports the same error.
-    Effect.ignore,
-    Effect.forkIn(scope),
     Effect.asVoid
   )
 }
+
+/**
+ * Sweeps in the background. If the storage closes first, the next `open` resumes the work. A failure is ignored,
+ * because the next write reports the same error.
+ */
+const removeUnused = (storage: OpenStorage): Effect.Effect<void> =>
+  sweep(storage).pipe(Effect.ignore, Effect.forkIn(storage.scope), Effect.asVoid)
 
 const read = Effect.fnUntraced(function*(storage: OpenStorage, from: Index, to: Index, maxBytes: number) {
   const { removals, database, isRemoving, state } = storage

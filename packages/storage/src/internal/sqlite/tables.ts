@@ -117,6 +117,10 @@ export const sweepEntries = (index: number): Statement =>
     index + 1
   )
 
+/** Selects a slab that starts at or before `index`. */
+export const findSlabUpTo = (index: number): Statement =>
+  statement("SELECT first FROM entries WHERE first <= ? LIMIT 1", index)
+
 // ---- blocks ----
 
 export const blockSize = 256 * 1024
