@@ -26,6 +26,14 @@ export const durability: ReadonlyArray<Row> = [
     test: "packages/storage/test/internal/wal/segment.test.ts"
   },
   {
+    name: "wal-rotates-only-if-every-write-compacts",
+    file: "storage/writeAheadLog.ts",
+    find: "writes.some((write) => compactsLastSegment",
+    replace: "writes.every((write) => compactsLastSegment",
+    removes: "erases compacted entries if the compaction shares its batch with other writes",
+    test: "packages/storage/test/internal/wal/segment.test.ts"
+  },
+  {
     name: "checkpoint-deleted-before-its-snapshot",
     file: "raft/checkpointFiles.ts",
     find: "at <= this.snapshotIndex",
