@@ -34,6 +34,14 @@ export const durability: ReadonlyArray<Row> = [
     test: "packages/storage/test/internal/wal/segment.test.ts"
   },
   {
+    name: "replaced-segment-deletes-its-successor",
+    file: "storage/writeAheadLog.ts",
+    find: "segments.at(-1)?.sequence === nextSequence ? segments.pop() : undefined",
+    replace: "undefined",
+    removes: "forgets an empty segment that a rotation has replaced under the same name",
+    test: "packages/storage/test/FileStorage.formats.test.ts"
+  },
+  {
     name: "checkpoint-deleted-before-its-snapshot",
     file: "raft/checkpointFiles.ts",
     find: "at <= this.snapshotIndex",
