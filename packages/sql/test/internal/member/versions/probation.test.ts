@@ -1,12 +1,15 @@
 /** Who is on probation, and which time counts towards its end. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import type { Restriction } from "effect-raft/shared/Restriction"
+import type { Raft } from "effect-raft/Raft"
+import type { Control, Restriction } from "effect-raft/shared/Restriction"
 import { TestClock } from "effect/testing"
 import * as Probation from "../../../../src/internal/member/versions/probation.ts"
 import { attribute } from "../../../../src/internal/member/versions/sqliteVersions.ts"
 import type { VersionGate } from "../../../../src/internal/member/versions/versionGate.ts"
 import { Condition } from "../../../../src/internal/member/waiting.ts"
+
+type Node = Pick<Raft["Service"], "peers" | "status">
 
 const runtimeOf = (version: number) => ({ sqlite: `3.${version}`, name: `Node ${version}` })
 const recordIn = (phase: string, version = 15) => ({ runtime: runtimeOf(version), phase, last: 0, decided: 0 })
@@ -21,7 +24,7 @@ const start = Effect.fnUntraced(function*(
   record: object | null = recordIn("opened")
 ) {
   const changed = new Condition()
-  const gate = { own: runtimeOf(17), record: record ?? undefined, until: changed.until }
+  const gate = { own: runtimeOf(17), record: record ?? undefined, until: changed.until } as VersionGate
   const [id, ...others] = Object.keys(versions)
   const members = Object.keys(versions)
     .map((id) => ({ id, isWitness: id.startsWith("w"), role: id.startsWith("l") ? "learner" : "voter" }))
@@ -29,9 +32,9 @@ const start = Effect.fnUntraced(function*(
     others.flatMap((id) => versions[id] === undefined ? [] : { id, attributes: { [attribute]: `3.${versions[id]}` } })
   )
   const restrictions: Array<Restriction | undefined> = []
-  const control = { restrict: (restriction: Restriction | undefined) => void restrictions.push(restriction) }
-  const options = { raft: { status: Effect.succeed({ id, members }), peers }, gate, control: () => control }
-  yield* Probation.start(options as unknown as Parameters<typeof Probation.start>[0])
+  const control: Partial<Control> = { restrict: (restriction) => void restrictions.push(restriction) }
+  const raft: Record<keyof Node, Effect.Effect<unknown>> = { status: Effect.succeed({ id, members }), peers }
+  yield* Probation.start({ raft: raft as Node, gate, control: () => control as Control })
   const stage = () => restrictions.at(-1)?._tag ?? "Serving"
   const change = (fields: Partial<Record<keyof VersionGate, unknown>>) => {
     Object.assign(gate, fields)
