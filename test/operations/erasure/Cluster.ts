@@ -16,6 +16,9 @@ export const ids = ["n1", "n2", "n3"]
 
 export const markers = { typed: "typed.marker@example.com", sql: "sql.marker@example.com" }
 
+/** The first two steps of the guide. */
+const deletion: ReadonlyArray<Request> = [{ remove: 1 }, { sql: "DELETE FROM users WHERE id = 1" }, { sql: "VACUUM" }]
+
 export const run = (...args: ReadonlyArray<string>) => Effect.provide(effectRaft(...args), TestConsole.layer)
 
 /** Starts a process, and waits until it is ready. */
@@ -75,11 +78,7 @@ export const make = Effect.fnUntraced(function*(storage: Settings["storage"], pr
   for (const id of ids) yield* succeed("snapshot", id)
   yield* send({ save: 2, email: "kept@example.com" })
 
-  /** The first two steps of the guide. */
-  const deleteMarkers = Effect.forEach<Array<Request>, unknown, string, never>(
-    [{ remove: 1 }, { sql: "DELETE FROM users WHERE id = 1" }, { sql: "VACUUM" }],
-    (request) => node("n1").send(request)
-  )
+  const deleteMarkers = Effect.forEach(deletion, (request) => node("n1").send(request))
   /** The archive may grow meanwhile, because a member takes a snapshot after `VACUUM`. */
   const archived = () => filesWith(markers.typed).filter((file) => /\.(?:base|entries)$/.test(file))
   return { archived, root, start, node, cli, succeed, filesWith, deleteMarkers }
