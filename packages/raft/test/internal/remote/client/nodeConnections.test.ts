@@ -139,6 +139,15 @@ describe("a client with bare addresses", () => {
       assert.deepStrictEqual(dialled, ["silent", "b"])
     }))
 
+  it.effect("tries one that has failed only after the reported addresses", () =>
+    Effect.gen(function*() {
+      const { connections, dialled } = make([{ address: "c" }])
+      connections.updateMembers([{ id: "n1", address: "b" }, { id: "n2", address: "a" }])
+      yield* Effect.flip(connections.reach("n2"))
+      assert.strictEqual(yield* connections.reach("n1"), "n1")
+      assert.deepStrictEqual(dialled, ["c", "a", "b"])
+    }))
+
   it.effect("dials only the member if the members report the same addresses", () =>
     Effect.gen(function*() {
       const { connections, dialled } = make([{ address: "a" }, { address: "c" }, { address: "b" }])
