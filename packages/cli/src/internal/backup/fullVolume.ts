@@ -54,7 +54,8 @@ export const makeRoom = Effect.fnUntraced(
     const relevant = RowComparison.relevantTo(comparison, description, verdict)
     const objection = RowComparison.objectionTo(relevant, description.node)
     if (objection !== undefined) return yield* refuse(objection)
-    const keepsOldest = RowComparison.keepsOldest(relevant)
+    // Each backup beyond `keep` comes from a run that pruned nothing, so it may be unconfirmed.
+    const keepsOldest = RowComparison.keepsOldest(relevant) || series.length - keep >= keep
     const deleted = yield* orRefuse(Retention.prune(pattern, keep, newest.file, { keepsOldest }))
     if (deleted === 0) return yield* noSurplus
     yield* Output.say(`The volume was full. Deleted ${FormatUnits.of(deleted, "expired backup", "expired backups")}.`)

@@ -86,6 +86,15 @@ describe("backup --keep", { concurrent: false }, () => {
       assert.deepStrictEqual(oldLeft(), old)
     }))
 
+  it.live("keeps the oldest backup while it makes room, if all others may be unconfirmed", () =>
+    Effect.gen(function*() {
+      const { backup, limits, old, oldLeft } = yield* start
+      // The new backup does not fit even afterwards.
+      limits.backups = 0
+      assert.notStrictEqual((yield* backup(1)).code, 0)
+      assert.deepStrictEqual(oldLeft(), [old[0], old[2]])
+    }))
+
   it.live("verify and sql export name the directory that is full", () =>
     Effect.gen(function*() {
       const { limits, old, path, root, run, volume } = yield* start
