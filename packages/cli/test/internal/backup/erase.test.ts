@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
+import { StateMachine } from "effect-raft"
 import { TestClock } from "effect/testing"
 import * as TestNodes from "../../../../raft/test/clusters/TestNodes.ts"
 import * as RunningCluster from "../../RunningCluster.ts"
@@ -24,6 +25,16 @@ it.effect.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"], witnesses: ["n3"] }]
     }))
 )
 
+it.effect("refuses a state machine without snapshots, also in a dry run", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const machine: TestNodes.Options["machine"] = (_, given) => ({ ...given, ...StateMachine.noSnapshots })
+    const { awaitLeader, effectRaft } = yield* RunningCluster.make({ ids: ["n1"], machine })
+    yield* awaitLeader
+    const { code, err } = yield* effectRaft("erase", "--dry-run")
+    assert.include(err, "n1: its state machine lacks `snapshot`")
+    assert.strictEqual(code, 2)
+  })))
+
 it.effect("names a member that lags", () =>
   RunningCluster.seeded(Effect.gen(function*() {
     const { awaitLeader, effectRaft, network } = yield* RunningCluster.make()
@@ -42,6 +53,6 @@ it.effect("is rejected by nodes that forbid remote changes", () =>
   WorkCluster.run(Effect.gen(function*() {
     const { cli } = yield* Shop.make(["ada"], { allowsRemoteChanges: false })
     const { code, err } = yield* cli("erase")
-    assert.match(err, /Nothing was changed.*\nn1: its options forbid changes/)
+    assert.match(err, /Nothing was changed.*\nn1: its options forbid changes.*`allowsRemoteChanges`/)
     assert.strictEqual(code, 2)
   })))
