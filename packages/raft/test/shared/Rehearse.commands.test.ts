@@ -137,6 +137,13 @@ describe("a new version of a command", () => {
       assert.match(report.unchecked[0] ?? "", /^2 calls of app\/Shop.Edit could not .* lacks that handler\.$/)
     }))
 
+  it.effect("may regain its previous handler, which does not get the calls of the newer one", () =>
+    Effect.gen(function*() {
+      const next = counter({ version: 2, previousEdit: (sum, n) => n < 0 ? boom() : sum + n })
+      const report = yield* rehearse(counter({ version: 2 }), next, [enable(), call("Edit@2", { n: -1 })])
+      assert.deepStrictEqual([found(report), report.compared], [[], [{ handler: "app/Shop.Edit@2", calls: 1 }]])
+    }))
+
   it.effect("that was rolled back is skipped in the advice, which names all edited commands", () =>
     Effect.gen(function*() {
       const rolledBack = [...log, call("Edit@3", { n: 1 }), call("Edit@2", { n: 1 })]
@@ -184,6 +191,15 @@ describe("several services", () => {
       assert.deepStrictEqual(found(yield* rehearse([shop, stock], shop, log)), ["Incompatible 1"])
       const report = yield* rehearse([shop, stock], [shop, Replicated.retired("app/Stock")], log)
       assert.deepStrictEqual([found(report), report.rollback.isPossible], [[], false])
+    }))
+
+  it.effect("roll back by their own states, and not by the result of another service's new version", () =>
+    Effect.gen(function*() {
+      const stockOf = (state: Codec) => service<unknown>(state, {}, { id: "app/Stock" })
+      const fields = { n: Schema.optionalKey(Int) }
+      const next = [counter({ version: 2, previousEdit: add }), stockOf(Struct({ ...fields, added: fields.n }))]
+      const report = yield* rehearse([shop, stockOf(Struct(fields))], next, log)
+      assert.deepStrictEqual([found(report), report.rollback.isPossible], [[], true])
     }))
 
   it.effect("roll back only if each of them does", () =>

@@ -1,6 +1,7 @@
 /** Rehearses edits of `due` and `onDue`. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
+import { TestClock } from "effect/testing"
 import { boom, type Definition, edit, enable, found, rehearse, service } from "../fixtures/RehearsedLog.ts"
 
 /** The state is a queue of deadlines. */
@@ -74,6 +75,24 @@ describe("a new version", () => {
       assert.deepStrictEqual(found(yield* rehearse(queue(), second({ due, onDue }), log)), [])
     }))
 
+  it.effect("is not blamed once it is deployed", () =>
+    Effect.gen(function*() {
+      const deployed = second({ onDue: failingAt(300) })
+      assert.deepStrictEqual(found(yield* rehearse(deployed, deployed, log)), [])
+    }))
+
+  it.effect("gets the stored deadlines as the dates to which `toDates` converts them", () =>
+    Effect.gen(function*() {
+      const next = second({
+        time: "date",
+        toDates: (state, toDate) => state.map(toDate),
+        onDue: failingAt(5300)
+      })
+      // At the cluster time 20, it is 5020 by the calendar.
+      yield* TestClock.setTime(5020)
+      assert.deepStrictEqual(found(yield* rehearse(queue(), next, log)), ["NewVersionFails 1"])
+    }))
+
   it.effect("may leave its deadline as it is", () =>
     Effect.map(
       rehearse(queue(), second({ onDue: (state) => state }), log),
@@ -95,6 +114,12 @@ describe("a new version", () => {
       assert.include(report.unchecked.join(), "threw, possibly because earlier calls were skipped")
     }))
 })
+
+it.effect("passes a release that restores a `previousDue` which the deployed version lacks", () =>
+  Effect.map(
+    rehearse(queue({ dueVersion: 2 }), second({}), log),
+    (report) => assert.deepStrictEqual([found(report), report.compared], [[], [{ handler: "app/Shop.Edit", calls: 4 }]])
+  ))
 
 describe("a change in the use of time", () => {
   const untimed = service(State, [], { edit: (state, at) => [...state, at] })

@@ -79,7 +79,37 @@ describe("a mutated row", () => {
     }))
 })
 
+it.effect("reports an unreadable state beside a changed migration of another service", () =>
+  Effect.gen(function*() {
+    const stock = (...migrations: Array<Migration.Migration>) =>
+      service(Struct({ n: Int }), { n: 0 }, { id: "app/Stock", migrations })
+    const deployed = [service<number>(Int, 0, { edit: () => 1 }), stock(Migration.remove("note"))]
+    const next = [service<number>(Schema.Literals([0, 2]), 0), stock(Migration.remove("label"))]
+    const { problems } = yield* rehearse(deployed, next, [enable(), edit()])
+    assert.deepStrictEqual(problems.map(({ kind, service }) => `${service} ${kind}`), [
+      "app/Stock MigrationChanged",
+      "app/Shop RestoreFails"
+    ])
+  }))
+
 describe("the calls that are not compared", () => {
+  it.effect("include the deadline of a service that is never due while another one is", () =>
+    Effect.gen(function*() {
+      const dueAt = (id: string, at: number) =>
+        service<number>(Int, 0, { id, due: (n) => n === 0 ? at : Infinity, onDue: () => 1 })
+      const both = [dueAt("app/Shop", 5), dueAt("app/Stock", Infinity)]
+      const report = yield* rehearse(both, both, [enable("app/Stock", "app/Shop+due", "app/Stock+due"), { time: 9 }])
+      assert.deepStrictEqual(report.compared, [{ handler: "app/Shop.onDue", calls: 1 }])
+      assert.include(report.unchecked, "The log never calls app/Stock.onDue.")
+    }))
+
+  it.effect("include the commands of other parts", () =>
+    Effect.gen(function*() {
+      const shop = service(Int, 0)
+      const { unchecked } = yield* rehearse(shop, shop, [enable(), { command: Uint8Array.of(1, 2, 3) }])
+      assert.include(unchecked, "1 call of SQL or another part did not run.")
+    }))
+
   it.effect("are counted if the new version cannot restore the state", () =>
     Effect.gen(function*() {
       const timed = { due: (n: unknown) => n === 1 ? 0 : Infinity }
