@@ -32,9 +32,8 @@ export const detect = (description: Backup.Description) => (error: OfBackup): Of
  */
 export const makeRoom = Effect.fnUntraced(
   function*({ description, error }: NoRoom, pattern: string, keep: number, comparison: RowComparison.Comparison) {
-    const refuse = (reason: string) => {
+    const refuse = (reason: string, advice = "Enlarge the volume, delete files or lower --keep") => {
       const { code, sentence } = explain(error)
-      const advice = "Enlarge the volume, delete files or lower --keep"
       return new Failure({ code: code || 2, sentence: `${sentence}. No backup was deleted: ${reason}. ${advice}` })
     }
     const orRefuse = Effect.mapError(({ message }: { readonly message: string }) => refuse(message))
@@ -57,6 +56,10 @@ export const makeRoom = Effect.fnUntraced(
     // Each backup beyond `keep` comes from a run that pruned nothing, so it may be unconfirmed.
     const keepsOldest = RowComparison.keepsOldest(relevant) || series.length - keep >= keep
     const deleted = yield* orRefuse(Retention.prune(pattern, keep, newest.file, { keepsOldest }))
+    if (deleted === 0 && keepsOldest) {
+      const reason = "the oldest is kept, because the newer ones may be unconfirmed"
+      return yield* refuse(reason, "Enlarge the volume or delete files")
+    }
     if (deleted === 0) return yield* noSurplus
     yield* Output.say(`The volume was full. Deleted ${FormatUnits.of(deleted, "expired backup", "expired backups")}.`)
   }

@@ -93,6 +93,8 @@ describe("backup --keep", { concurrent: false }, () => {
       limits.backups = 0
       assert.notStrictEqual((yield* backup(1)).code, 0)
       assert.deepStrictEqual(oldLeft(), [old[0], old[2]])
+      assert.include((yield* backup(1)).err, "the oldest is kept, because the newer ones may be unconfirmed")
+      assert.deepStrictEqual(oldLeft(), [old[0], old[2]])
     }))
 
   it.live("verify and sql export name the directory that is full", () =>
