@@ -2,6 +2,8 @@
 import type { Index, LogPosition, Term } from "../../engine/data/LogPosition.ts"
 
 export interface StoredStates {
+  /** Whether any of the states is on disk. */
+  readonly hasDisk: boolean
   /**
    * Whether a disk may contain commands after `applied`. If so, snapshots and state hashes must wait until the
    * log has been applied that far.
