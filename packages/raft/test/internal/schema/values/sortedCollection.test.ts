@@ -8,7 +8,11 @@ import * as StreamingDecoder from "../../../../src/internal/state/snapshot/strea
 import { mutationCount } from "../../../../src/internal/table/indexSet.ts"
 import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
-const Row = Schema.Struct({ text: Schema.String, score: Schema.Finite, pairs: Schema.Array(Schema.Array(Schema.Int)) })
+const Row = Schema.Struct({
+  text: Schema.String,
+  score: Schema.Finite,
+  pairs: Schema.Array(Schema.Tuple([Schema.Int, Schema.Int]))
+})
 type Entry = readonly [number, typeof Row.Type]
 
 let indexCalls = 0
@@ -60,7 +64,7 @@ const entriesOf = (random: SeededRandom, count: number): Array<Entry> => {
   return Array.from({ length: count }, (_, at) => [3 * at, {
     text: some(9, () => random.pick(pieces)).join(""),
     score: random.between(lowest, 50) / 4,
-    pairs: some(mostPairs, () => [random.between(0, 4), random.between(0, 300)])
+    pairs: some(mostPairs, () => [random.between(0, 4), random.between(0, 300)] as const)
   }])
 }
 
