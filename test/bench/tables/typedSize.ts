@@ -1,11 +1,12 @@
 /** The operations whose cost can grow with the number of records in a typed state. */
 import { Effect } from "effect"
-import { mkdtempSync, rmSync } from "node:fs"
+import { cpSync, mkdtempSync, renameSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { freePorts } from "../../fixtures/freePorts.ts"
 import * as Checkout from "../Checkout.ts"
 import type { Cost } from "../nodes/typedSize.ts"
+import * as Peers from "../Peers.ts"
 import * as Program from "../Program.ts"
 import * as Readiness from "../Readiness.ts"
 import { ours } from "../Statistics.ts"
@@ -68,9 +69,15 @@ const measureCommand = async (what: string, run: Run, { isQuick }: Options): Pro
   return [{ what, unit: "CPU ms", value: 1000 * cost.cpuSeconds / commands }, stallOf(what, cost)]
 }
 
+interface Place {
+  /** Contains the data directory of each node, which is named by its ID. */
+  readonly folder: string
+  readonly sparePort: number
+}
+
 const measureNodes = async (
   commandOf: (id: string, container?: string) => Program.Command,
-  sparePort: number,
+  { sparePort }: Place,
   records: number,
   options: Options
 ): Promise<Measured> => {
@@ -134,6 +141,41 @@ const measureSteps: typeof measureNodes = async (commandOf, _, records, options)
   return [...await restart("restart from a snapshot"), ...await restart("restart with three steps", "migrated")]
 }
 
+/**
+ * A snapshot falls due only at a multiple of `snapshotEntries`. The directory is copied shortly before each multiple,
+ * so the last copy has the longest log that a restart can meet.
+ */
+const measureLongestRestart: typeof measureNodes = async (commandOf, { folder }, records, options) => {
+  const directory = join(folder, "1")
+  const copy = join(folder, "copy")
+  await withNode(commandOf("1"), 0, options, async (_, run) => {
+    await run("fill")
+    const { snapshot } = await run("snapshot")
+    for (;;) {
+      await run("approach")
+      if ((await run("settle")).snapshot !== snapshot) break
+      rmSync(copy, { recursive: true, force: true })
+      cpSync(directory, copy, { recursive: true })
+      await run("cross")
+    }
+    await run("stop")
+  })
+  rmSync(directory, { recursive: true })
+  renameSync(copy, directory)
+  return withNode(commandOf("1"), records, options, async (start) => figuresOf("longest restart", start))
+}
+
+/** Runs each measurement on an empty folder. */
+const inTurn =
+  (...measures: ReadonlyArray<typeof measureNodes>): typeof measureNodes => async (commandOf, place, ...rest) => {
+    const figures: Array<Measured[number]> = []
+    for (const measure of measures) {
+      rmSync(join(place.folder, "1"), { recursive: true, force: true })
+      figures.push(...await measure(commandOf, place, ...rest))
+    }
+    return figures
+  }
+
 const subjectOf = (name: string, container: string, state: string, measure: typeof measureNodes): Subject => ({
   name,
   settings: `${state} in a typed service on \`RaftNode\`, all defaults`,
@@ -147,7 +189,7 @@ const subjectOf = (name: string, container: string, state: string, measure: type
       return Program.node(script, args, ["--expose-gc"])
     }
     try {
-      return await measure(commandOf, ports[1] ?? 0, records, options)
+      return await measure(commandOf, { folder, sparePort: ports[1] ?? 0 }, records, options)
     } finally {
       rmSync(folder, { recursive: true, force: true })
     }
@@ -165,6 +207,19 @@ const floor: Subject = {
   })
 }
 
+const memdbOf = (name: string, kind: "plain" | "indexed", table: string): Subject => ({
+  name,
+  settings: `go-memdb 1.3 (Go) inserts lines of JSON into ${table}, in one transaction, without Raft or a disk`,
+  prepare: () => Peers.build("hashicorp-raft"),
+  measure: atEachSize(async (records) => {
+    const command = { program: Peers.programOf("hashicorp-raft"), args: ["restore", String(records), kind] }
+    const cost: Pick<Cost, "cpuSeconds" | "records" | "seconds"> = JSON.parse(await Program.line(command, timeout))
+    if (cost.records !== records) throw new Error(`go-memdb restored ${cost.records} of ${records} records`)
+    const what = "restart from a snapshot"
+    return [{ what, unit: "s", value: cost.seconds }, { what, unit: "CPU s", value: cost.cpuSeconds }]
+  })
+})
+
 export const typedSize: Table = {
   name: "typed-size",
   title: "Operations on a large typed state",
@@ -175,16 +230,19 @@ export const typedSize: Table = {
     + "thread's CPU time between two timers that are 10 ms apart, and includes garbage collection. With indexes, a "
     + "command changes the record's key in one of the two, and a single command removes all expired records. An "
     + "export is a whole run of `effect-raft export`, with the CPU time and the stall of the node. It includes the "
-    + "handwritten indexes, because they are part of the state.",
+    + "handwritten indexes, because they are part of the state. The longest restart follows a kill just before the "
+    + "next snapshot falls due, and replays all commands since the last one.",
   rounds: { full: 3, quick: 1 },
   isBundled: true,
   flags: { records: "100000,1000000" },
   contestants: [
     subjectOf(ours, "HashMap", "a `HashMap`", measureNodes),
     subjectOf("with SortedMap", "SortedMap", "a `SortedMap`", measureNodes),
-    subjectOf("Table indexes", "Table", "a `Table` with two indexes", measureIndexes),
+    subjectOf("Table indexes", "Table", "a `Table` with two indexes", inTurn(measureIndexes, measureLongestRestart)),
     subjectOf("handwritten indexes", "handwritten", "a `HashMap` and two stored `SortedMap` indexes", measureIndexes),
     subjectOf("migration", "Table", "steps that rename, compute and remove a field of that `Table`", measureSteps),
+    memdbOf("go-memdb", "plain", "a table"),
+    memdbOf("go-memdb indexes", "indexed", "a table with the same two indexes"),
     floor
   ]
 }

@@ -2,6 +2,7 @@
 //
 //	program <id> <directory> <port,port,port> <command bytes>
 //	program <id> <directory> <port,port,port> table <rows> <structs|classes>
+//	program restore <records> <plain|indexed>
 //
 // Each client has one command in flight. The leader signals readiness, and
 // then serves burst requests: see Bursts.ts.
@@ -169,6 +170,8 @@ func liveHeap() int {
 
 func main() {
 	switch {
+	case len(os.Args) == 4 && os.Args[1] == "restore":
+		restoreUsers(must(strconv.Atoi(os.Args[2])), os.Args[3] == "indexed")
 	case len(os.Args) == 5:
 		size, node := must(strconv.Atoi(os.Args[4])), lead(&counter{})
 		write := func() { check(node.Apply(make([]byte, size), 10*time.Second).Error()) }
