@@ -5,8 +5,8 @@
  * starts at the snapshot, so it notices nothing. Two new members that replayed the whole log would charge 120, and
  * outvote it.
  *
- * A recent snapshot also saves time. The log grows to the size of the last snapshot, and replaying small commands takes
- * several times as long as copying as many bytes of state.
+ * A recent snapshot also saves time. The log grows with the size of the last snapshot, and replaying small commands
+ * takes far longer than copying as many bytes of state.
  */
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"

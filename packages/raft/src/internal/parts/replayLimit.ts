@@ -1,8 +1,8 @@
 /**
  * Bounds the commands that a node applies again after a restart.
  *
- * The engine takes the next snapshot when the log is as large as the previous snapshot. If that snapshot includes a 1
- * GB database, the log can grow to 20 million commands of typed services. After a restart, the database skips the
+ * With a disk, the next snapshot is due when the log is as large as the previous snapshot. If that snapshot includes a
+ * 1 GB database, the log can grow to 20 million commands of typed services. After a restart, the database skips the
  * commands that it already contains, but the typed services must replay all of theirs. So the node also requests a
  * snapshot after a fixed number of commands to in-memory services.
  */

@@ -14,11 +14,17 @@ export class OnePassIndexes {
     this.builders = indexes.map((index) => new TableIndex.Builder(index))
   }
 
-  /** The keys must ascend. Throws if an index function fails. */
-  add(key: Key, row: unknown): void {
+  /** The keys must ascend. Returns the number of the row's positions, and throws if an index function fails. */
+  add(key: Key, row: unknown): number {
     let checksum = 0
-    for (const builder of this.builders) checksum = addPositions(checksum, builder.add(key, row))
+    let count = 0
+    for (const builder of this.builders) {
+      const positions = builder.add(key, row)
+      checksum = addPositions(checksum, positions)
+      count += positions.length
+    }
     this.checksums.push(checksum)
+    return count
   }
 
   /** `rows` holds exactly the added rows. */

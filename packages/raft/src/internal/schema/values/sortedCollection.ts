@@ -34,11 +34,17 @@ export class SortedCollection {
     this.onePass = target.indexes && new OnePassIndexes(target.indexes)
   }
 
-  add(entries: ReadonlyArray<SortedEntry>): void {
+  /** Pauses if the entries have many positions in the indexes. */
+  *add(entries: ReadonlyArray<SortedEntry>): BulkLoad.Steps<void> {
+    let positions = 0
     for (const entry of entries) {
+      if (positions >= BulkLoad.stepSize) {
+        positions = 0
+        yield "pause"
+      }
       const key = entry[0]
       if (this.unsorted.length === 0 && (this.lastKey === undefined || compare(this.lastKey, key) < 0)) {
-        this.append(key, entry[1])
+        positions += this.append(key, entry[1])
       } else {
         this.unsorted.push(entry)
         this.onePass = undefined
@@ -56,14 +62,16 @@ export class SortedCollection {
     return map
   }
 
-  private append(key: Key, value: unknown): void {
+  /** Returns the number of positions that it has indexed. */
+  private append(key: Key, value: unknown): number {
     this.ascending.add(key, value)
     this.lastKey = key
     try {
-      this.onePass?.add(key, value)
+      return this.onePass?.add(key, value) ?? 0
     } catch {
       // A later entry may still replace this row. If none does, `finish` meets the error again.
       this.onePass = undefined
+      return 0
     }
   }
 

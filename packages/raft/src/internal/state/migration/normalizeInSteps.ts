@@ -165,10 +165,10 @@ const ofCollection = (shape: Of<"Collection">): Split => {
       for (const entry of batch) {
         entries.push(value && Array.isArray(entry) ? [entry[0], yield* normalize(value, entry[1], findings)] : entry)
       }
-      builder.add(Array.from(Object(acceptKeys(undefined, collectAll({ kind }, entries), findings))))
+      yield* builder.add(Array.from(Object(acceptKeys(undefined, collectAll({ kind }, entries), findings))))
       yield "pause"
     }
-    const kept = "end" in builder ? builder.end() : yield* builder.finish()
+    const kept = yield* builder.finish()
     if (sizeOf(kept) !== sizeOf(collection)) return undefined
     DerivedCache.move(collection, Object(kept))
     return kept

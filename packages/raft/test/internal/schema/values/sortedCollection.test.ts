@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { Table } from "effect-raft"
+import { stepSize } from "../../../../src/internal/sortedMap/keySort.ts"
 import * as ChunkPlan from "../../../../src/internal/state/snapshot/chunkPlan.ts"
 import { JsonScanner } from "../../../../src/internal/state/snapshot/jsonScanner.ts"
 import * as StreamingDecoder from "../../../../src/internal/state/snapshot/streamingDecoder.ts"
@@ -116,4 +117,22 @@ it("fails if an index throws for a row, unless a later entry replaces that row",
   assert.throws(() => restore(bytesOf(poisoned)), /the table index text threw: a poisoned row/)
   const replaced = restore(bytesOf([...poisoned, [key, row]]))
   assert.deepStrictEqual(contentOf(replaced.rows), contentOf(restore(bytesOf(entries)).rows))
+})
+
+it("pauses between rows that have many keys in an index", () => {
+  let keysInStep = 0
+  const daysOf = (first: number) => {
+    keysInStep += 365
+    return Array.from({ length: 365 }, (_, day) => [first + day] as const)
+  }
+  const Years = Table.schema(Schema.Int, Schema.Int, { indexes: { days: { keys: daysOf } } })
+  const source = new JsonScanner()
+  source.push(new TextEncoder().encode(JSON.stringify(Array.from({ length: 100 }, (_, at) => [at, at]))))
+  source.push(undefined)
+  const steps = Array.from(StreamingDecoder.read(ChunkPlan.make(Years.ast), source), () => {
+    const keys = keysInStep
+    keysInStep = 0
+    return keys
+  })
+  assert.closeTo(Math.max(...steps), stepSize, 365)
 })
