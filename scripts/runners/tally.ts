@@ -27,7 +27,7 @@ export interface Result {
 /** The cases of conformance suites that do not apply to their subject, on any machine. */
 const expectedSkips: ReadonlyArray<RegExp> = [
   /MemoryNetwork\.system\.test\.ts: a network of the first version/,
-  /MemoryStorage\.test\.ts: .* if the storage reports them$/,
+  /(MemoryStorage|adapters\/classes\.system)\.test\.ts: .* if the storage reports them$/,
   /transport\.system\.test\.ts: MaelstromTransport as a Transport (the cluster ID|a dialling client)/
 ]
 
