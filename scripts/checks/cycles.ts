@@ -26,7 +26,8 @@ const edgesOf = ({ file, imports }: Module): ReadonlyArray<Edge> =>
 
 /** Lifts an edge to the innermost folder that contains both files: `a/b/x → a/c/y` becomes `a/b → a/c`. */
 const betweenEntries = (edge: Edge): Edge => {
-  const [from, to] = [edge.from.split("/"), edge.to.split("/")]
+  const from = edge.from.split("/")
+  const to = edge.to.split("/")
   const depth = from.findIndex((name, at) => name !== to[at]) + 1
   return { ...edge, from: from.slice(0, depth).join("/"), to: to.slice(0, depth).join("/") }
 }

@@ -50,7 +50,8 @@ export const removalsOf = (module: Module): ReadonlyArray<Removal> => {
   const found = new Map<string, Removal>()
   const source: Source = ({ end, start }) => module.text.slice(start, end)
   const add: Add = (around, cut, replace, what) => {
-    const [first, last] = [module.lineAt(cut.start), module.lineAt(cut.end)]
+    const first = module.lineAt(cut.start)
+    const last = module.lineAt(cut.end)
     const isInside = functions.some(({ end, start }) => start <= around.start && around.end <= end)
     if (exempt.has(first) || !isInside) return
     const without = source({ start: around.start, end: cut.start }) + replace +
@@ -127,7 +128,8 @@ const conditions = (source: Source, add: Add) => {
       if (inner.has(node) || node.operator === "??") return
       const parts = partsOf(node, inner)
       for (const [index, part] of parts.entries()) {
-        const [before, after] = [parts[index - 1], parts[index + 1]]
+        const before = parts[index - 1]
+        const after = parts[index + 1]
         // Keep guards such as `x !== undefined && x.y` and `"y" in x && x.y`, which the next operand needs.
         if (after !== undefined && (needsTypes(source(part)) || isLookedUp(source(part), source(after)))) continue
         // Substitute the neutral value instead of deleting, because operand spans exclude parentheses.

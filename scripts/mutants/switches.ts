@@ -29,7 +29,8 @@ export const withSwitches = ({ text }: Module, removals: ReadonlyArray<Numbered>
   const left = [...removals]
   /** Renders the source from `start` to `end`. The mutated branch of a switch has no nested switches. */
   const render = (start: number, end: number): string => {
-    let [rendered, at] = ["", start]
+    let rendered = ""
+    let at = start
     for (let next = left[0]; next !== undefined && next.around.end <= end; next = left[0]) {
       left.shift()
       const { around, isStatement, number, without } = next

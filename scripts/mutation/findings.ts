@@ -39,7 +39,8 @@ export const merge = (before: Findings, now: ReadonlyArray<Row>, mutants: Readon
   const rows = mutants.flatMap((mutant): ReadonlyArray<Row> => {
     const digest = digestOf(mutant)
     const isSame = (row: Row) => row.name === mutant.name && row.digest === digest
-    const [old, found] = [before.mutants.find(isSame), now.find(isSame)]
+    const old = before.mutants.find(isSame)
+    const found = now.find(isSame)
     const last = found ?? old
     if (last === undefined) return []
     return [{ ...last, findings: inOrder({ ...old?.findings, ...found?.findings }) }]

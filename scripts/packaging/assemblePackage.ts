@@ -7,7 +7,8 @@ import { copyPackage } from "./packages.ts"
 
 /** Writes a compiled package to `dist`, with its bundle and its manual. Run it in the project's root. */
 export const assemblePackage = async (folder: string): Promise<void> => {
-  const [source, target] = [`packages/${folder}`, `dist/${folder}`]
+  const source = `packages/${folder}`
+  const target = `dist/${folder}`
   copyPackage(source, target)
   await bundlePackage(source, target)
   for (const [file, contents] of manualOf(".", source)) {

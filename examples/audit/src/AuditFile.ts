@@ -15,7 +15,8 @@ import { appendFile, mkdir, open, rename, truncate, writeFile } from "node:fs/pr
 import { dirname } from "node:path"
 
 const Line = Schema.fromJsonString(Schema.Struct({ term: Schema.Int, index: Schema.Int, text: Schema.String }))
-const [encodeLine, decodeLine] = [Schema.encodeSync(Line), Schema.decodeOption(Line)]
+const encodeLine = Schema.encodeSync(Line)
+const decodeLine = Schema.decodeOption(Line)
 
 const headerBytes = 21
 const headerOf = (log: number | "discarded") => `${String(log).padEnd(headerBytes - 1)}\n`

@@ -42,7 +42,8 @@ const pointOf = (i: number, count: number): Point => {
 
 /** A point between two nodes, offset to the right so that both directions are visible. */
 const between = (from: Point, to: Point, fraction: number): Point => {
-  const [dx, dy] = [to.x - from.x, to.y - from.y]
+  const dx = to.x - from.x
+  const dy = to.y - from.y
   const length = Math.hypot(dx, dy) || 1
   const along = size / length + fraction * (1 - (2 * size) / length)
   return { x: from.x + dx * along - (dy / length) * 9, y: from.y + dy * along + (dx / length) * 9 }
@@ -111,7 +112,8 @@ const linkOf = (
   one: string,
   other: string
 ): ReadonlyArray<SVGElement> => {
-  const [from, to] = [points.get(one), points.get(other)]
+  const from = points.get(one)
+  const to = points.get(other)
   if (from === undefined || to === undefined) return []
   const isCut = scene.cut.has(`${one}→${other}`) || scene.cut.has(`${other}→${one}`)
   const ends = { x1: from.x, y1: from.y, x2: to.x, y2: to.y }
@@ -124,7 +126,8 @@ const linkOf = (
 }
 
 const dot = (flight: Flight, points: ReadonlyMap<string, Point>, i: number): SVGElement | undefined => {
-  const [from, to] = [points.get(flight.message.from), points.get(flight.to)]
+  const from = points.get(flight.message.from)
+  const to = points.get(flight.to)
   if (from === undefined || to === undefined) return undefined
   const { x, y } = between(from, to, Math.min(0.8, 0.3 + 0.1 * i))
   return svg(
@@ -174,7 +177,8 @@ export const render = (into: SVGSVGElement, scene: Scene, selected: string | und
 /** Moves a message's dot to its receiver. */
 export const travel = (dots: Dots, flight: Flight, scene: Scene): void => {
   const points = pointsOf(scene)
-  const [from, to] = [points.get(flight.message.from), points.get(flight.to)]
+  const from = points.get(flight.message.from)
+  const to = points.get(flight.to)
   const element = dots.get(flight)
   if (element === undefined || from === undefined || to === undefined) return
   const { x, y } = between(from, to, 1)

@@ -64,7 +64,8 @@ export const sceneOf = (replay: Replay): Scene => {
 /** The current step's inputs, state change and outputs. */
 export const transcript = (replay: Replay): ReadonlyArray<string> => {
   const { after, before, inputs, outputs } = turnOf(replay)
-  const [was, is] = [Describe.state(before), Describe.state(after)]
+  const was = Describe.state(before)
+  const is = Describe.state(after)
   return [
     ...inputs.map((input) => `receives ${Describe.input(input)}`),
     ...was === is ? [is] : [was, `⇨ ${is}`],

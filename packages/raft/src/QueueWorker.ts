@@ -68,7 +68,8 @@ export const make = <A, R = never, QueueError = never, QueueServices = never, Sc
   options: Options<A, R, QueueError, QueueServices, SchemaServices>
 ): Layer.Layer<never, QueueError, Exclude<R | QueueServices | SchemaServices, Scope>> =>
   Layer.effectDiscard(Effect.gen(function*() {
-    const [{ concurrency = 1, execute }, { shutdownTimeout, timeout }] = [options, Handler.limitsOf(options)]
+    const { concurrency = 1, execute } = options
+    const { shutdownTimeout, timeout } = Handler.limitsOf(options)
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > maxConcurrency) {
       throw new RangeError(`concurrency is ${concurrency}, and must be a whole number from 1 to ${maxConcurrency}`)
     }

@@ -106,7 +106,8 @@ export const defaults = {
   isDirect: true
 } as const
 
-const [kib, gib] = [1024, 1024 * 1024 * 1024]
+const kib = 1024
+const gib = 1024 * 1024 * 1024
 
 const bounds = {
   maxRecordBytes: [4 * kib, gib],

@@ -223,7 +223,8 @@ const intactSnapshots = Effect.fnUntraced(function*(
 
 const rangeOf = (log: Log.Log, first: number, last: number): Range | undefined => {
   const runs = Log.runsBetween(log, first, last)
-  const [from, to] = [runs[0], runs.at(-1)]
+  const from = runs[0]
+  const to = runs.at(-1)
   return from && to && { first, last, firstTerm: from.term, lastTerm: to.term }
 }
 

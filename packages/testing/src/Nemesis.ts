@@ -116,7 +116,9 @@ export const flaky: Fault = {
   happen: ({ network }) => {
     const probability = (max: number) => Effect.map(Random.nextIntBetween(0, 100), (percent) => (percent / 100) * max)
     const inject = Effect.gen(function*() {
-      const [loss, duplication, reorder] = [yield* probability(0.4), yield* probability(0.3), yield* probability(0.5)]
+      const loss = yield* probability(0.4)
+      const duplication = yield* probability(0.3)
+      const reorder = yield* probability(0.5)
       yield* network.change({ loss, duplication, reorder, delay: [0, yield* Random.nextIntBetween(0, 60)] })
     })
     const undo = network.change({ loss: 0, duplication: 0, reorder: 0, delay: [0, 0] })

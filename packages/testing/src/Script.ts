@@ -47,7 +47,8 @@ const printer = (context: () => Stage) => {
     const { cluster, isQuiet, print } = context()
     const { inputs, node, outputs } = event
     const initial = initialMembership(cluster)
-    const [before, after] = [describeState(event.before, initial), describeState(node.state, initial)]
+    const before = describeState(event.before, initial)
+    const after = describeState(node.state, initial)
     if (before !== after && !isQuiet) print(`${before} ⇨ ${after}`)
     if (before === after && !isQuiet && outputs.length === 0 && node.isUp) {
       for (const input of inputs) print(`${prefixOf(node)} hears ${Describe.input(input)}`)

@@ -194,7 +194,8 @@ export const make = ({ tls, ...given }: LayerOptions): Effect.Effect<TcpOptions,
 const validateNumbers = (options: Record<keyof typeof rows, number>, given: Input): TcpOptionsError | undefined => {
   for (const field of limits) {
     const { max, min } = SettingRows.rangeOf(rows[field])
-    const [value, original] = [options[field], given[field]]
+    const value = options[field]
+    const original = given[field]
     if (Number.isSafeInteger(value) && value >= min && value <= max) continue
     const shown = Number.isNaN(value) && typeof original === "string" ? original : value
     return new TcpOptionsError({ field, value: shown, expected: `an integer from ${min} to ${max}` })

@@ -66,7 +66,8 @@ export class DemoClient {
   readonly #record: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const at = yield* Clock.currentTimeMillis
     const now = yield* Monotonic.now
-    const [answered, longest] = [this.#answered, this.#slowest]
+    const answered = this.#answered
+    const longest = this.#slowest
     const slowest = Math.max(longest, ...[...this.#waiting.values()].map((startedAt) => now - startedAt))
     this.#answered = this.#slowest = 0
     if (answered === 0 && this.#waiting.size === 0) return

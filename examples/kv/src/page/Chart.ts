@@ -48,6 +48,7 @@ export const line = (points: ReadonlyArray<Point>, scale: Scale, now: number): s
 /** The area under the line. */
 export const area = (points: ReadonlyArray<Point>, scale: Scale, now: number): string =>
   runsOf(points).map((run) => {
-    const [first, last] = [run[0]?.[0] ?? now, run.at(-1)?.[0] ?? now]
+    const first = run[0]?.[0] ?? now
+    const last = run.at(-1)?.[0] ?? now
     return `${line(run, scale, now)}L${print(xOf(last, now))} ${height}L${print(xOf(first, now))} ${height}Z`
   }).join("")

@@ -41,7 +41,8 @@ export const readSettings = Effect.fnUntraced(function*(options: Settings.Option
         "To test on a directory, remove RaftNode.layerTest instead"
     )
   }
-  const [settings, provider] = [yield* Settings.read(options), yield* ConfigProvider.ConfigProvider]
+  const settings = yield* Settings.read(options)
+  const provider = yield* ConfigProvider.ConfigProvider
   const own: Production = {
     settings,
     provider,
@@ -107,7 +108,8 @@ const warnAboutProvider = Effect.fnUntraced(function*(own: Production) {
     Effect.orElseSucceed(from.load(["RAFT", ...path]), () => undefined)
   const all = yield* load(provider)
   for (const name of all?._tag === "Record" ? all.keys : []) {
-    const [given, read] = [yield* load(provider, name), yield* load(own.provider, name)]
+    const given = yield* load(provider, name)
+    const read = yield* load(own.provider, name)
     // `layerTcp` reads its variables itself.
     if (name === "TCP" || (read !== undefined && read.value === given?.value)) continue
     return yield* Effect.logWarning(
@@ -135,7 +137,8 @@ const nodeOf = Effect.fnUntraced(function*<A, E, R>(
   settings: NodeSettings["Service"],
   storage: Storage["Service"]
 ) {
-  const [transport, inTest] = [Context.make(Transport, yield* Transport), testOptionsOf(settings)]
+  const transport = Context.make(Transport, yield* Transport)
+  const inTest = testOptionsOf(settings)
   return inTest === undefined
     ? ProductionNode.layer(host, yield* complete(settings, storage), storage, transport)
     : Startup.layer(host, { node: inTest, layers: Layer.succeedContext(Context.add(transport, Storage, storage)) })

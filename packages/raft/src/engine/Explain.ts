@@ -105,7 +105,8 @@ const viewOf = (state: State<Leader>, progress: Progress.Progress): MemberView =
 })
 
 const underRepair = ({ id, log }: State, lost: LogPosition): string => {
-  const [before, after] = [Describe.position(lost), Describe.position(Log.lastPosition(log))]
+  const before = Describe.position(lost)
+  const after = Describe.position(Log.lastPosition(log))
   return `the disk of ${id} has lost part of its log, which ended at ${before} and now ends at ${after}. ` +
     `${id} does not vote or start elections until a leader has repaired the log. ` +
     "If no leader can be elected, run `effect-raft doctor` on its data directory"

@@ -112,7 +112,8 @@ export const publish: (
     const register = (
       { attributes: own, description, get, histogram, name, type }: Series | FloatSeries
     ): () => void => {
-      const [id, attributes] = [`effect_raft_${name}`, { ...common, ...own }]
+      const id = `effect_raft_${name}`
+      const attributes = { ...common, ...own }
       const key = JSON.stringify([id, attributes])
       const metadata = { id, type, description, attributes, hooks: { get, update: constVoid, modify: constVoid } }
       const remove = () => {

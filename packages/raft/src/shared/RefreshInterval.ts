@@ -2,7 +2,8 @@
 import type * as Duration from "effect/Duration"
 import * as Millis from "./Millis.ts"
 
-const [min, max] = [100, 86_400_000]
+const min = 100
+const max = 86_400_000
 
 export const isValid = (millis: unknown): millis is number =>
   typeof millis === "number" && millis >= min && millis <= max

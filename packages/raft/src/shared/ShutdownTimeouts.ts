@@ -18,7 +18,8 @@ const timeoutsOf = (owner: Owner) =>
 /** Registers a timeout until the scope closes. */
 export const register = (owner: Owner, millis: number): Effect.Effect<void, never, Scope> =>
   Effect.suspend(() => {
-    const [timeouts, timeout] = [timeoutsOf(owner), { millis }]
+    const timeouts = timeoutsOf(owner)
+    const timeout = { millis }
     const add = Effect.sync(() => void timeouts.add(timeout))
     return Effect.acquireRelease(add, () => Effect.sync(() => timeouts.delete(timeout)))
   })

@@ -140,7 +140,8 @@ const maxUnanswered = 2
  */
 export const leaseTicket = <E>(release: (ticket: string) => Effect.Effect<void, E>): Effect.Effect<LeaseTicket<E>> =>
   Effect.map(drawTicket, (first): LeaseTicket<E> => {
-    let [ticket, unanswered] = [first, 0]
+    let ticket = first
+    let unanswered = 0
     const replace = Effect.map(drawTicket, (next) => {
       ticket = next
       unanswered = 0

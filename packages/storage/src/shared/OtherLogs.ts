@@ -128,7 +128,8 @@ export const guardBackend = (storage: Storage["Service"], own: Log): Storage["Se
   const open = Effect.fnUntraced(function*(identity: Identity) {
     const host = yield* Host
     host?.report(own)
-    const [place, isNew] = [placeOf(own), !FindLogs.exists(own)]
+    const place = placeOf(own)
+    const isNew = !FindLogs.exists(own)
     const search = { node: identity.node, isNew, own }
     const sharedPlace = own.storage === "SqliteStorage" ? place : undefined
     const found = [place, ...basename(place) === "raft" ? [dirname(place)] : []]

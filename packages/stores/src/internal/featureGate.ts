@@ -27,7 +27,8 @@ export const tryEnable = (client: object, tag: string) =>
 
 /** Creates a cached `tryEnable`. A success is cached forever, and a rejection for `retryInterval`. */
 export const make = (client: object, tag: string) => {
-  let [isEnabled, retryAt] = [false, Number.NEGATIVE_INFINITY]
+  let isEnabled = false
+  let retryAt = Number.NEGATIVE_INFINITY
   return Effect.gen(function*() {
     if (isEnabled || (yield* Monotonic.now) < retryAt) return isEnabled
     if (yield* tryEnable(client, tag)) isEnabled = true

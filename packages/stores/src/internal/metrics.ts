@@ -20,7 +20,8 @@ export const make = Effect.gen(function*() {
   const heads = new Map<string, Head>()
   /** A requeued element has no stored time, but has waited at least since it was first seen. */
   const oldestWaiting = Effect.fnUntraced(function*(queue: string) {
-    const [first, before] = [yield* queues.FirstReady({ queue }, { consistency: "stale" }), heads.get(queue)]
+    const first = yield* queues.FirstReady({ queue }, { consistency: "stale" })
+    const before = heads.get(queue)
     heads.delete(queue)
     if (first === null) return 0
     const now = yield* Monotonic.now

@@ -50,7 +50,8 @@ const readFile = Effect.fnUntraced(function*(name: string, path: string) {
 /** Warns of quotes or whitespace around the secret, which some env file loaders leave in. */
 export const read = Effect.fnUntraced(function*(field: string) {
   const given = yield* Config.withDefault(Environment.setting(`RAFT_TCP_${field}`, Environment.secret), undefined)
-  const [name, path] = [yield* nameOf(field), yield* pathOf(field)]
+  const name = yield* nameOf(field)
+  const path = yield* pathOf(field)
   if (given !== undefined && path !== undefined) {
     const other = yield* Environment.displayName(`RAFT_TCP_${field}`)
     return yield* Effect.fail(invalid(`both ${other} and ${name} are set: remove one of them`))

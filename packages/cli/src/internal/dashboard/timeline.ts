@@ -34,7 +34,8 @@ const stateAfter = ({ kind }: HistoryEvent): Span["kind"] | undefined => {
 }
 
 const clipTo = ({ from, to }: Range) => (span: Span): ReadonlyArray<Span> => {
-  const [start, end] = [Math.max(span.from, from), Math.min(span.to, to)]
+  const start = Math.max(span.from, from)
+  const end = Math.min(span.to, to)
   return start < end ? [{ ...span, from: start, to: end }] : []
 }
 

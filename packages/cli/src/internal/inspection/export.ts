@@ -53,7 +53,8 @@ export const command = Command.make(
       Scope.provide(open, yield* Effect.scope),
       Effect.succeed("waiting for a member")
     )
-    let [lines, size] = [0, 0]
+    let lines = 0
+    let size = 0
     const copy = bytes.pipe(
       Stream.mapError((error) => target.aborted(`reading from ${id} failed: ${Source.explain(error)}`)),
       Stream.runForEach((chunk) => {

@@ -53,7 +53,8 @@ export const command = Command.make(
   Connect.handler(Effect.fnUntraced(function*(cluster, { force, index, json }) {
     const { id } = yield* Effect.mapError(FindLeader.find(cluster), (error) => NodeError.toFailure(error))
     const { responses } = yield* PollNodes.withProgress(cluster)
-    const [leader, { skipEntry }] = [responses.get(id), cluster.operator.node(id)]
+    const leader = responses.get(id)
+    const { skipEntry } = cluster.operator.node(id)
     if (leader === undefined || skipEntry === undefined) return yield* nothingChanged(`${id} did not respond`)
     const rejection = rejectionOf(index, leader, responses, force)
     if (rejection !== undefined) return yield* nothingChanged(rejection)

@@ -4,7 +4,8 @@ const units = ["bytes", "kB", "MB", "GB", "TB"]
 
 /** Formats a size in decimal units: `12.3 MB`. */
 export const bytes = (count: number): string => {
-  let [value, unit] = [count, 0]
+  let value = count
+  let unit = 0
   while (value >= 1000 && unit < units.length - 1) {
     value /= 1000
     unit++

@@ -80,7 +80,8 @@ const pendingDelta = (outputs: ReadonlyArray<Output>): number => {
 
 /** Whether the entry at `index` is the first of an epoch. */
 const isForced = (log: Log.Log, index: number): boolean => {
-  const [before, term] = [Log.termAt(log, index - 1), Log.termAt(log, index)]
+  const before = Log.termAt(log, index - 1)
+  const term = Log.termAt(log, index)
   return typeof before === "number" && typeof term === "number" && epochOf(before) < epochOf(term)
 }
 

@@ -123,7 +123,8 @@ export class Alarms {
 
   /** Raises an alarm, unless one with the same kind and subject exists. It is persisted asynchronously. */
   raise(kind: Kind, subject: Subject, message: string): void {
-    const [fields, { clock, id }] = [fieldsOf(subject), this.options]
+    const fields = fieldsOf(subject)
+    const { clock, id } = this.options
     // `state` alarms that name this node mark its state as disputed, so they have a separate limit.
     const isOwn = ({ members = [] }: Pick<Alarm, "members">) => members.includes(id)
     const similar = this.alarms.filter((alarm) => alarm.kind === kind && isOwn(alarm) === isOwn(fields))

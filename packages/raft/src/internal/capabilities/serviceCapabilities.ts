@@ -2,7 +2,10 @@
 
 type Capabilities = ReadonlyArray<string>
 
-const [first, beside, due, runs] = ["effect-raft/first ", " beside ", "+due", "runs "]
+const first = "effect-raft/first "
+const beside = " beside "
+const due = "+due"
+const runs = "runs "
 
 /**
  * The capability of members that list `id` as their first typed service. It needs feature level 2. The earliest one in

@@ -101,7 +101,8 @@ const chooseVersion = ({ dueVersions, id }: TimeUse, choice: Choice): number | u
 }
 
 const chooseFor = (use: TimeUse, choice: Choice): Capabilities => {
-  const [{ id }, { agreed, hasLevel3 }] = [use, choice]
+  const { id } = use
+  const { agreed, hasLevel3 } = choice
   const kind = chooseKind(use, choice)
   // Without `ID+date` beside it, a date service's `ID+due` would record cluster time.
   const version = use.kind === "date" && kind === undefined ? dueVersionIn(agreed, id) : chooseVersion(use, choice)

@@ -2,7 +2,8 @@
 import type { EngineClock } from "./engineClock.ts"
 
 /** The burst allowance, in milliseconds of work, lets the first runs on a small state start without delay. */
-const [fraction, burstMillis] = [0.01, 500] as const
+const fraction = 0.01
+const burstMillis = 500
 
 export class TimeBudget {
   /** The work must not start again before this time. */

@@ -66,7 +66,9 @@ const obstacleOf = <E, R>({ catchUp, cron }: Job<E, R>, run: CronRecord.Run, now
 
 /** Runs an occurrence if this process wins the claim. A claim whose response is lost expires with its lease. */
 export const claimAndRun = Effect.fnUntraced(function*<E, R>(job: Job<E, R>, due: Due, isRepeat: boolean, gate: Gate) {
-  const [{ lease: millis, name }, jobs, { at, claim }] = [job, yield* ReplicatedCron, due]
+  const { lease: millis, name } = job
+  const jobs = yield* ReplicatedCron
+  const { at, claim } = due
   yield* gate.enter
   const since = yield* Monotonic.now
   const token = yield* jobs.Claim({ name, at: claim, millis })
@@ -75,7 +77,8 @@ export const claimAndRun = Effect.fnUntraced(function*<E, R>(job: Job<E, R>, due
   /** The record to store if a shutdown interrupts the run. */
   let unwritten: CronRecord.CronRecord | undefined
   const work = Effect.gen(function*() {
-    const [before, now] = [yield* persistently(name, read(CronRecord.record, name)), yield* wallClock]
+    const before = yield* persistently(name, read(CronRecord.record, name))
+    const now = yield* wallClock
     // A claim without a record comes from 0.6.0, or from a process that died right after it.
     const earlier = before.run?.claim === claim
       ? before.run

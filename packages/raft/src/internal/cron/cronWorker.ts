@@ -40,7 +40,8 @@ const awaitDue = Effect.fnUntraced(function*<E, R>({ catchUp, cron, name }: Job<
       yield* until(name, (status) => !status.isRunning)
       continue
     }
-    const [record, requests] = [yield* read(CronRecord.record, name), yield* read(CronRecord.requests, name)]
+    const record = yield* read(CronRecord.record, name)
+    const requests = yield* read(CronRecord.requests, name)
     const requested = record.failures.find((failure) => CronRecord.isRequested(failure, requests))
     if (!isFinished) {
       const run = record.run?.claim === last ? record.run : undefined
@@ -49,7 +50,8 @@ const awaitDue = Effect.fnUntraced(function*<E, R>({ catchUp, cron, name }: Job<
       return { claim: last, at, kind: run !== undefined && run.unreleased > 0 ? "suspect" : "released" } satisfies Next
     }
     if (requested !== undefined) return { claim: last + 1, at: requested.at, kind: "new" } satisfies Next
-    const [from, now] = [Math.max(last, since), yield* Clock.currentTimeMillis]
+    const from = Math.max(last, since)
+    const now = yield* Clock.currentTimeMillis
     if (from > now + clockTolerance) {
       yield* Handler.warn(
         `the cron job ${name} has reached ${idOf(from)}, but it is ${idOf(now)}. Check the machines' clocks`
@@ -101,7 +103,8 @@ export const start = Effect.fnUntraced(function*<E, R>(options: Options<E, R>, n
     execute: Effect.isEffect(execute) ? () => execute : execute,
     lease: millisOf(lease)
   }
-  const [jobs, schedule] = [yield* ReplicatedCron, keyOf(cron)]
+  const jobs = yield* ReplicatedCron
+  const schedule = keyOf(cron)
   yield* reserveName(name, schedule)
   yield* CronMetrics.make(name)
   const register = Effect.flatMap(

@@ -39,8 +39,10 @@ const positionIn = (names: ReadonlyArray<string>, word: string): number =>
 const smallNumber = (word: string): number => /^\d\d?$/.test(word) ? Number(word) : NaN
 
 const monthAndDay = (first: string, second: string | undefined, isYearFirst: boolean): readonly [number, number] => {
-  const [one, other] = [smallNumber(first), smallNumber(second ?? "1")]
-  const [firstName, secondName] = [positionIn(months, first), positionIn(months, second ?? "")]
+  const one = smallNumber(first)
+  const other = smallNumber(second ?? "1")
+  const firstName = positionIn(months, first)
+  const secondName = positionIn(months, second ?? "")
   if (firstName >= 0) return [firstName + 1, other]
   if (secondName >= 0) return [secondName + 1, one]
   // Before the year, either number could be the month.

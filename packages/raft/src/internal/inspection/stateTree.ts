@@ -137,7 +137,8 @@ const mayMatch = (member: AST, value: object): boolean => {
 
 /** A value with a custom encoding is a leaf, and so is one that resembles several members of its union. */
 export const open = (typed: Typed): Opened => {
-  const [ast, value] = [unwrap(typed.ast), typed.value]
+  const ast = unwrap(typed.ast)
+  const value = typed.value
   if (!isObject(value)) return leaf
   const some = Option.isOption(value) && Option.isSome(value) ? value : undefined
   if (ast.encoding !== undefined) {

@@ -63,7 +63,8 @@ export const report = Effect.fnUntraced(function*({ config, current }: NodeConte
   const { state } = current
   const level = Finalization.currentLevel(state)
   if (state.log.last === 0 || level >= (Finalization.supportedBy(state, state.id) ?? 0)) return
-  const [version, target] = [rollbackVersionAt(level), config.featureLevel ?? 0]
+  const version = rollbackVersionAt(level)
+  const target = config.featureLevel ?? 0
   const endsRollback = (next: number) => next > level && rollbackVersionAt(next) !== version
   const until = endsRollback(target)
     ? `all members support level ${target}, because \`featureLevel\` is ${target}`

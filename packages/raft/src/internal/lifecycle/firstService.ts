@@ -18,7 +18,9 @@ export const remember = Effect.fnUntraced(
     const { config, current, hosted: { feed, services }, record } = context
     const order = services?.order
     if (order === undefined || feed === undefined) return
-    const [stored, { listed }, { last }] = [record.read("firstService"), order.options, current.state.log]
+    const stored = record.read("firstService")
+    const { listed } = order.options
+    const { last } = current.state.log
     if (typeof stored === "string" && (config.acceptReplay ?? 0) < last) order.previous = stored
     const isNeeded = () => stored !== listed && committedLevel(current.state) < 2
     if (!isNeeded()) return

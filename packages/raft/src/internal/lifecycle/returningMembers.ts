@@ -13,7 +13,8 @@ import { isConnected } from "../driver/peers/channels.ts"
 import type { Contacts } from "../driver/peers/contacts.ts"
 
 /** How often to check for the node's handshake, and for how long, in milliseconds. */
-const [pollInterval, handshakeTimeout] = [50, 3000] as const
+const pollInterval = 50
+const handshakeTimeout = 3000
 
 /** Returns the disk ID of a running node. `peers` alone is not enough, because it also lists past connections. */
 const awaitDisk = Effect.fnUntraced(function*({ notes, peers }: Connection, id: NodeId) {

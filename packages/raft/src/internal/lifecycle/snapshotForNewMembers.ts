@@ -28,7 +28,8 @@ const addsState = ({ log }: State, change: Change): boolean => {
 }
 
 /** A replay is long if its entries exceed both this fraction of the snapshot's size and this many bytes. */
-const [maxReplayFraction, minReplayBytes] = [1 / 4, 1024 * 1024] as const
+const maxReplayFraction = 1 / 4
+const minReplayBytes = 1024 * 1024
 
 /** Whether a snapshot that starts now would save a new member a long replay. */
 const savesReplay = (state: State): boolean => {
@@ -43,7 +44,8 @@ const savesReplay = (state: State): boolean => {
 }
 
 /** A node that has just started has nothing new to write yet. These limit the wait for its replay. */
-const [retryDelay, maxAttempts] = [50, 100] as const
+const retryDelay = 50
+const maxAttempts = 100
 
 /**
  * Takes a snapshot if the change would let a new member replay entries that an edited handler may apply differently.

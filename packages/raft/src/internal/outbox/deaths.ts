@@ -27,7 +27,8 @@ export const uncounted: Deaths = { deaths: 0, mark: Effect.void }
 
 /** The item's marker lasts until the scope closes. */
 export const count = Effect.fnUntraced(function*(outbox: string, item: unknown, gate: Gate) {
-  const [locks, hash] = [yield* Locks, Hash.hash(item)]
+  const locks = yield* Locks
+  const hash = Hash.hash(item)
   const nameOf = (death: number) => `effect-raft/outbox ${outbox} ${hash} ${death}`
   const release = (death: number) => {
     const name = nameOf(death)

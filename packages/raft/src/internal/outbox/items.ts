@@ -60,7 +60,8 @@ const processOne = <Item, E, R>(
   item: Item
 ) =>
   Effect.scopedWith(Effect.fnUntraced(function*(scope) {
-    const [{ deadLetter, done, name, skipsOutdated }, { gate, token }] = [outbox, holder]
+    const { deadLetter, done, name, skipsOutdated } = outbox
+    const { gate, token } = holder
     const isOutdated = (attempts: number) =>
       skipsOutdated !== true || attempts < minAttempts(holder.skips, deadLetter !== undefined)
         ? Effect.succeed(false)
@@ -112,7 +113,8 @@ const processAll = Effect.fnUntraced(function*<Item, E, R>(
     if (holder.skips > 2 && deadLetter === undefined) {
       yield* Effect.sleep(Math.min(maxRepeatDelay, Backoff.after(backoffLimits, holder.skips - 3)))
     }
-    const [now, delay] = [yield* Monotonic.now, repeatDelay(watches.repeats)]
+    const now = yield* Monotonic.now
+    const delay = repeatDelay(watches.repeats)
     watches.scheduleRestarts(now + delay)
     // Restart overdue watches now, so that they emit their next item even if it equals the previous one. The timer
     // below is not enough: each new item cancels it, so it never fires while `next` keeps emitting items from another

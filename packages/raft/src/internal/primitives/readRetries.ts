@@ -9,7 +9,8 @@ import * as Backoff from "../../shared/Backoff.ts"
 import { Failed, StorageError } from "../../Storage.ts"
 
 /** The retries take about 1.5 seconds in total. */
-const [backoffLimits, maxRetries] = [{ first: 50, longest: 800 }, 5] as const
+const backoffLimits = { first: 50, longest: 800 } as const
+const maxRetries = 5
 
 /**
  * Repeats a failed read while its data is stored, unless that data is corrupt. A defect counts as a failure, because

@@ -40,7 +40,7 @@ export const findImpureCall = (code: string): string | undefined => impureCall.e
 /** Splits the comma-separated list whose opening bracket is at `start`. */
 export const listAt = (code: string, start: number): ReadonlyArray<string> => {
   const items: Array<string> = []
-  for (let [offset, from, depth] = [start + 1, start + 1, 1]; offset < code.length && depth > 0; offset++) {
+  for (let offset = start + 1, from = start + 1, depth = 1; offset < code.length && depth > 0; offset++) {
     const character = code.charAt(offset)
     if ("([{".includes(character)) depth++
     if (")]}".includes(character)) depth--

@@ -12,8 +12,10 @@ export function* run(
   live: Printer
 ): Generator<Finding> {
   if (!DataChanges.hasNewSteps(old.service, next.service)) return
-  const [effects, printer] = [DataChanges.effectsOf(old, next), live.fixed()]
-  const [rows, steps] = [DataChanges.rowCounts(service, old, next), DataChanges.stepCounts(service, effects, printer)]
+  const effects = DataChanges.effectsOf(old, next)
+  const printer = live.fixed()
+  const rows = DataChanges.rowCounts(service, old, next)
+  const steps = DataChanges.stepCounts(service, effects, printer)
   yield { _tag: "Migrated", service, rows, steps }
   if (collisions === undefined) return
   const example = () => `Table.fromIterable keeps only the last row with the key ${printer.key(collisions.key)}`

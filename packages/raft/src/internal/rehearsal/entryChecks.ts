@@ -21,7 +21,9 @@ const ofPartial = (service: string, { _tag, around, missed, step }: PartialStep)
 })
 
 export const run = (old: HostedService, next: HostedService): Findings => {
-  const [service, deployed, entries] = [next.described.id, old.migrations ?? [], next.migrations ?? []]
+  const service = next.described.id
+  const deployed = old.migrations ?? []
+  const entries = next.migrations ?? []
   const compared = compareEntries(deployed.map(describeMigration), entries.map(describeMigration))
   const steps = entries.slice(deployed.length).flatMap((entry) =>
     stepsOf(entry)?.filter(({ _tag }) => _tag !== "rename").map(describe) ?? "Replicated.migrateFrom"

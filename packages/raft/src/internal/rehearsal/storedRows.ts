@@ -72,7 +72,8 @@ function* indexesIn(ast: AST | undefined, value: unknown, path: string): Generat
 
 function* flawsOfIndex(stored: StoredIndex, service: string, printer: Printer): Generator<Finding<RowFlaw>> {
   const { index, keyAst, path, rows } = stored
-  const [place, owners] = [{ service, index: index.name, path }, new Map<string, Key>()]
+  const place = { service, index: index.name, path }
+  const owners = new Map<string, Key>()
   const show = (key: Key) => printer.key([keyAst, key])
   for (const [key, row] of rows) {
     try {

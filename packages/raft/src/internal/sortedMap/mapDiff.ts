@@ -87,7 +87,8 @@ const nextCommon = (
 ): readonly [to: number, end: number] => {
   if (old === found && from === start) return [from + 1, start + 1]
   for (let to = from, end = start + 1;;) {
-    const [one, other] = [old[to], found[end]]
+    const one = old[to]
+    const other = found[end]
     if (one === undefined || other === undefined) return [old.length, found.length]
     const order = compare(one, other)
     if (order === 0) return [to, end]
@@ -101,7 +102,8 @@ const compareEntries = (old: Entries, found: Entries, changes: Array<Change>): v
   const isSame = (index: number, other: number) =>
     ((old.keys === found.keys && index === other) || Object.is(old.keys[index], found.keys[other])) &&
     Object.is(old.values[index], found.values[other])
-  let [oldEnd, end] = [old.keys.length, found.keys.length]
+  let oldEnd = old.keys.length
+  let end = found.keys.length
   let index = 0
   while (index < oldEnd && index < end && isSame(index, index)) index++
   const start = index

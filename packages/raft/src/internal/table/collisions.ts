@@ -33,7 +33,8 @@ export const record = (table: SchemaAST.AST, rows: ReadonlyArray<readonly [Key, 
 /** `run` must be synchronous, so that no other code is watched. */
 export const watch = <A>(run: () => A): readonly [result: A, collisions: Collisions | undefined] => {
   const shared = watchOf()
-  const [outer, own]: [Watch["current"], { found?: Collisions }] = [shared.current, {}]
+  const outer: Watch["current"] = shared.current
+  const own: { found?: Collisions } = {}
   shared.current = own
   try {
     return [run(), own.found]

@@ -116,7 +116,8 @@ export const expiredKeys = (table: AnyTable, name: string, options: ExpiryOption
   // NaN sorts after every time, so it would expire all rows.
   if (typeof now !== "number" || Number.isNaN(now)) throw new TypeError(`now is ${now}, but must be a number`)
   const { index, tree } = indexOf(table, name)
-  const [keys, seen] = [new Array<Key>(), new Set<string>()]
+  const keys = new Array<Key>()
+  const seen = new Set<string>()
   const walk = new IndexWalk(tree, { from: [], to: endOf([now]), isBackwards: false })
   while (walk.advance()) {
     const isRepeated = index.isMultiKey && seen.add(textOf(walk.primaryKey)).size === keys.length

@@ -42,7 +42,8 @@ export class LeaseKeeper {
    */
   keep(claim: Lease, start: number, onLost: Effect.Effect<void>): Effect.Effect<{ stop: Effect.Effect<void> }> {
     return Effect.map(Effect.context<never>(), (context) => {
-      const [fork, delay] = [Effect.runForkWith(context), Math.min(maxDelay, claim.renewInterval)]
+      const fork = Effect.runForkWith(context)
+      const delay = Math.min(maxDelay, claim.renewInterval)
       let renewing: Fiber.Fiber<void> | undefined
       const begin = () => void (renewing = fork(keepRenewing(claim, start, onLost)))
       const running = this.timer !== undefined && this.timer.until <= start + delay ? this.timer : undefined

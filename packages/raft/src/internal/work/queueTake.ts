@@ -122,7 +122,9 @@ class Taker<E> {
   private readonly hold = Effect.fnUntraced({ self: this }, function*(claim: Claim, options: TakeOptions) {
     const work = this.queues.get(options) ?? { kind: "queue", name: options.name }
     this.queues.set(options, work)
-    const [lost, supervision, start] = [Latch.makeUnsafe(), yield* Supervision, yield* Monotonic.now]
+    const lost = Latch.makeUnsafe()
+    const supervision = yield* Supervision
+    const start = yield* Monotonic.now
     if (supervision !== undefined) supervision.job = { work, lost, isLast: claim.attempts >= options.maxAttempts }
     let isRunning = true
     const onLost = Effect.suspend(() =>

@@ -70,10 +70,12 @@ export const graceful = <A, E, R>(
   loop: (gate: Gate) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.gen(function*() {
-    const [clock, scope] = [yield* Clock.Clock, Option.getOrUndefined(yield* Effect.serviceOption(Scope.Scope))]
+    const clock = yield* Clock.Clock
+    const scope = Option.getOrUndefined(yield* Effect.serviceOption(Scope.Scope))
     const isOutside = Latch.makeUnsafe(true)
     const self = yield* Effect.fiberId
-    let [isStopping, isShutdown] = [false, false]
+    let isStopping = false
+    let isShutdown = false
     const group = yield* WorkerGroup.Current
     /** Since when the group has waited for the running work. That time counts towards `millis`. */
     let awaitedSince: number | undefined

@@ -34,7 +34,8 @@ export const run = <R>(shutdownTimeout: number, takeNext: TakeNext<R>): Effect.E
       )
     })
   return Effect.suspend(() => {
-    const [first, second] = [makeLoop(true), makeLoop(false)]
+    const first = makeLoop(true)
+    const second = makeLoop(false)
     return Effect.all([runLoop(first, second), runLoop(second, first)], { concurrency: 2, discard: true })
   })
 }

@@ -18,7 +18,8 @@ export interface LargeHeap {
 }
 
 /** The large heap is `maxGrowth` times the node's heap limit, but at most `maxMemoryShare` of the available memory. */
-const [maxGrowth, maxMemoryShare] = [8, 0.5] as const
+const maxGrowth = 8
+const maxMemoryShare = 0.5
 
 /** The result is never below the node's own limit. */
 export const largeHeapFor = (call?: number): LargeHeap => {

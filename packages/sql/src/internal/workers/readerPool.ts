@@ -33,7 +33,8 @@ const maxWaiting = 10_000
 const maxBatchSize = 64
 
 /** The pool remembers at most `maxFast` SQL strings as fast, each of at most `maxFastLength` characters. */
-const [maxFast, maxFastLength] = [1000, 10_000] as const
+const maxFast = 1000
+const maxFastLength = 10_000
 
 /** At this interval, in milliseconds, the pool stops the readers that were unused since the previous check. */
 const idlePeriod = 15_000

@@ -81,7 +81,8 @@ export class SnapshotProcesses {
    * corrupt.
    */
   readonly take: Effect.Effect<Image> = Effect.suspend(() => {
-    const [abandoned, worker] = [this.#unread, this.#start()]
+    const abandoned = this.#unread
+    const worker = this.#start()
     this.#unread = worker
     const taking = Effect.andThen(abandoned === undefined ? Effect.void : this.#stop(abandoned), this.#capture(worker))
     return Effect.onError(taking, (cause) => this.#fail(worker, cause))
@@ -108,7 +109,9 @@ export class SnapshotProcesses {
 
   /** Holds the current state for a process, which can read its pages after `locate`. */
   readonly #open = Effect.fnUntraced({ self: this }, function*(worker: WorkerClient, mayFreeze: boolean) {
-    const [{ writer }, reader, id] = [this.#options, callOf(worker), this.#running.get(worker) ?? 0]
+    const { writer } = this.#options
+    const reader = callOf(worker)
+    const id = this.#running.get(worker) ?? 0
     const described = yield* writer("describe")
     const onCorrupt = this.#options.corruptionReporter()
     const isFrozen = mayFreeze && (yield* writer("freeze", id))
@@ -129,7 +132,9 @@ export class SnapshotProcesses {
   })
 
   readonly #capture = Effect.fnUntraced({ self: this }, function*(worker: WorkerClient) {
-    const [{ writer }, reader, mayFreeze] = [this.#options, callOf(worker), this.#mayFreeze]
+    const { writer } = this.#options
+    const reader = callOf(worker)
+    const mayFreeze = this.#mayFreeze
     // Disable freezing until a snapshot succeeds, so that the retry of a failed snapshot does not freeze the file.
     this.#mayFreeze = false
     const { described, id, isFrozen, locate, onCorrupt } = yield* this.#open(worker, mayFreeze)

@@ -18,7 +18,8 @@ export const maxWalBytes = 32 * 1024 * 1024
 const baseWait = 3000
 
 /** The initial caps on that wait, in milliseconds. See `#maxWait`. */
-const [viewCap, queryCap] = [30_000, baseWait] as const
+const viewCap = 30_000
+const queryCap = baseWait
 
 /** How often to check whether the running reads have ended, in milliseconds. */
 const pollInterval = 10

@@ -21,7 +21,8 @@ export interface Progress {
   readonly isKilled: boolean
 }
 
-const [idle, killed] = [0n, -1n] as const
+const idle = 0n
+const killed = -1n
 
 /**
  * To request a report, the node sends an empty line. To request a kill, it sends a line with a call ID. The process is
@@ -47,7 +48,9 @@ require("node:readline").createInterface({ input: kills }).on("line", (line) => 
   report({ ...last, id: Number(line), isKilled: true }, kill)
 })
 const check = () => {
-  const [id, entry, now] = [Number(Atomics.load(state, 0)), Number(Atomics.load(state, 1)), performance.now()]
+  const id = Number(Atomics.load(state, 0))
+  const entry = Number(Atomics.load(state, 1))
+  const now = performance.now()
   const isSame = id > 0 && id === last.id && entry === last.entry
   last = { id, entry, millis: isSame ? last.millis + Math.min(now - checkedAt, 1000) : 0, isKilled: false }
   checkedAt = now

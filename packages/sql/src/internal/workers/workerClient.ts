@@ -193,7 +193,9 @@ export class WorkerClient {
   }
 
   #onExit(cause: string): void {
-    const [killed, started, wasOpen] = [this.#killed, this.#started, this.isOpen]
+    const killed = this.#killed
+    const started = this.#started
+    const wasOpen = this.isOpen
     this.#process = this.#killed = this.#started = undefined
     this.isOpen = false
     for (const resume of this.#onExited.splice(0)) resume()

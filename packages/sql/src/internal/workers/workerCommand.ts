@@ -14,7 +14,8 @@ const running = "/proc/self/exe"
 /** Prefers `process.execPath` while it is the running executable, because a process is named after its path. */
 export const executable = (): string => {
   try {
-    const [own, installed] = [statSync(running), statSync(process.execPath, { throwIfNoEntry: false })]
+    const own = statSync(running)
+    const installed = statSync(process.execPath, { throwIfNoEntry: false })
     return own.ino === installed?.ino && own.dev === installed.dev ? process.execPath : running
   } catch {
     return process.execPath
@@ -38,7 +39,8 @@ const inheritedFlag = /^--(?:max-(?:old-space|semi-space|heap)-size(?:-percentag
 const percentageFlag = "--max-old-space-size-percentage"
 
 /** The megabytes of a container that a worker's heap leaves to the rest of the node, and the smallest heap limit. */
-const [reserved, minHeap] = [384, 128] as const
+const reserved = 384
+const minHeap = 128
 
 /**
  * V8 sizes a heap as if its process were alone: up to 192 MB for new objects, and half of a container for old ones.

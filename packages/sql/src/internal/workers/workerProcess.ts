@@ -96,7 +96,8 @@ const reportInterval = 50
  * that sets whether it is busy.
  */
 const requestReports = (watchdog: Socket | undefined): (isBusy: boolean) => void => {
-  let [isBusy, isRunning] = [false, false]
+  let isBusy = false
+  let isRunning = false
   const request = Effect.sync(() => {
     if (isBusy) watchdog?.write("\n")
     else isRunning = false

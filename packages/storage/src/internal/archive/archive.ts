@@ -48,7 +48,8 @@ const probeBytes = 1024 * 1024
 
 const reservedSpace = "the remaining free space is reserved for the node's data: enlarge the disk"
 
-const [draftName, probeName] = ["copy.draft", "probe.draft"]
+const draftName = "copy.draft"
+const probeName = "probe.draft"
 
 export class Archive {
   readonly pruner: Pruner

@@ -39,7 +39,8 @@ const since = (start: Archived, files: Files): Files =>
 const redundantBase = (files: Files, barrier = 0): Archived | undefined => {
   const bases = files.filter(isBase)
   return bases.flatMap((base, at) => {
-    const [before, after] = [bases[at - 1], bases[at + 1]]
+    const before = bases[at - 1]
+    const after = bases[at + 1]
     if (before === undefined || after === undefined || (before.index < barrier && barrier <= base.index)) return []
     return isContinued(base, files) ? [{ base, span: after.addedAt - before.addedAt }] : []
   }).sort((one, other) => one.span - other.span)[0]?.base

@@ -95,7 +95,8 @@ export const readHeader = Effect.fnUntraced(function*(file: File) {
 })
 
 /** The size of a chunk that has its own buffer, and of one in a reused buffer. */
-const [chunkBytes, reusedBytes] = [256 * 1024, 1024 * 1024]
+const chunkBytes = 256 * 1024
+const reusedBytes = 1024 * 1024
 
 /**
  * Streams the bytes from `start` to the end of the file. With `reusesBuffer`, each chunk overwrites the previous one.

@@ -30,7 +30,8 @@ const reserve = 64 * 1024 * 1024
  * While the data keeps its size and `ampleBytes` are spare, the free space is measured in one of `idleChecks` checks.
  * Each file system call wakes two threads, and measuring and pruning take up to four calls.
  */
-const [ampleBytes, idleChecks] = [1024 * 1024 * 1024, 10] as const
+const ampleBytes = 1024 * 1024 * 1024
+const idleChecks = 10
 
 export interface Watched {
   /**
@@ -80,7 +81,8 @@ const inMebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024
 type Warn = (message: string) => Effect.Effect<void>
 
 const makeSpaceCheck = ({ prune = Effect.void, size }: Watched, warn: Warn) => {
-  let [checkedSize, skipsLeft] = [0, 0]
+  let checkedSize = 0
+  let skipsLeft = 0
   return Effect.fnUntraced(function*(path: string | undefined) {
     if (skipsLeft-- > 0 && size() === checkedSize) return
     yield* prune

@@ -24,7 +24,8 @@ export const isLogFile = (name: string): boolean => /^\d{16}\b.*\.(?:wal|snapsho
 const namesIn = (directory: string) => ifReadable(() => readdirSync(directory)) ?? []
 
 const headOf = (path: string, length: number): Buffer => {
-  const [descriptor, bytes] = [openSync(path, "r"), Buffer.alloc(length)]
+  const descriptor = openSync(path, "r")
+  const bytes = Buffer.alloc(length)
   try {
     return bytes.subarray(0, readSync(descriptor, bytes))
   } finally {

@@ -145,7 +145,9 @@ export class SnapshotBlocks {
    * missing or incomplete.
    */
   prepareCurrent(snapshot: Log.Snapshot): (Current & { readonly rest: ReadonlyArray<Statement> }) | undefined {
-    const [current, taken, receiving] = [this.#current, this.#taken, this.#receiving]
+    const current = this.#current
+    const taken = this.#taken
+    const receiving = this.#receiving
     if (snapshot.size === 0 && snapshot.checksum === 0) return { snapshot, number: 0, rest: [] }
     if (taken?.index === snapshot.index && taken.size === snapshot.size && taken.checksum === snapshot.checksum) {
       this.#taken = undefined

@@ -31,7 +31,8 @@ export class FailureError extends Error {
 }
 
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
-const [malformed, noDatabase] = [11, 26]
+const malformed = 11
+const noDatabase = 26
 
 export const failureOf = (path: string, cause: unknown): Failure => {
   if (cause instanceof FailureError) return cause.failure

@@ -19,7 +19,8 @@ import type { Row } from "./statements.ts"
 export const applicationId = 0x52616674
 export const versions = FileVersions.startingAt(1)
 /** The offsets of the format version and the application ID in the file header. */
-export const [versionOffset, applicationIdOffset] = [60, 68]
+export const versionOffset = 60
+export const applicationIdOffset = 68
 
 export type Table = "facts" | "entries" | "blocks"
 

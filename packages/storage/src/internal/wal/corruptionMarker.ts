@@ -72,7 +72,9 @@ const decode = (seed: number, bytes: Buffer): Marker | undefined => {
   if (bytes.readUInt32LE(magic.length) !== bytes.length - start - 4) return undefined
   if (crc32(bytes.subarray(0, -4), seed) !== bytes.readUInt32LE(bytes.length - 4)) return undefined
   const reader = new Reader(bytes.subarray(start, -4))
-  const [term, last, lastTerm] = [reader.integer(), reader.integer(), reader.integer()]
+  const term = reader.integer()
+  const last = reader.integer()
+  const lastTerm = reader.integer()
   const path = reader.string()
   const offset = reader.integer()
   const detail = reader.string()

@@ -11,7 +11,8 @@ const pollInterval = 30_000
 
 /** Every member follows the failures, so that a new leader continues. Only the leader logs them. */
 export const report = Effect.gen(function*() {
-  const [queues, raft] = [yield* Queues, Option.getOrUndefined(yield* Effect.serviceOption(Raft))]
+  const queues = yield* Queues
+  const raft = Option.getOrUndefined(yield* Effect.serviceOption(Raft))
   if (raft === undefined) return
   let after: readonly [number, string, string] | null = null
   const poll = Effect.gen(function*() {

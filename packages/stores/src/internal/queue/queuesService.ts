@@ -43,7 +43,8 @@ const describe = (element: Element, now: number) => {
 const abandoned = (state: QueuesState, { after }: Query<"Abandoned">, now: number): Response<"Abandoned"> => {
   const elements: Array<{ readonly queue: string; readonly id: string }> = []
   if (after === null) return { elements, next: [now, "", ""] }
-  let [next, left] = [after, scanLimit]
+  let next = after
+  let left = scanLimit
   for (
     const [[, time, queue, id]] of SortedMap.range(state.ended, { from: ["failed", ...after], to: ["failed\u0000"] })
   ) {

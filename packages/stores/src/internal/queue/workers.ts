@@ -85,7 +85,8 @@ export class Workers {
     while (true) {
       const { claim, isSuspect } = yield* this.claimNext(options, restore)
       if (!isSuspect) return claim
-      const [endTurn, release] = [isolation.tryStart(), claim.settle({ _tag: "Released" })]
+      const endTurn = isolation.tryStart()
+      const release = claim.settle({ _tag: "Released" })
       if (endTurn !== undefined) {
         yield* Effect.addFinalizer(() => Effect.sync(endTurn))
         const delay = Effect.sleep(Math.min(suspectDelay.start, this.lease / 8))
@@ -133,7 +134,9 @@ export class Workers {
     function*({ maxAttempts, name }: Options, ticket: Turns.LeaseTicket<Replicated.RequestError>) {
       const { queues } = this
       const limit = maxAttempts < Number.MAX_SAFE_INTEGER ? Math.ceil(maxAttempts) : Number.MAX_SAFE_INTEGER
-      let [lease, isQueued, isRepeat] = [this.latestLease, false, false]
+      let lease = this.latestLease
+      let isQueued = false
+      let isRepeat = false
       const attempt = ticket.use((ticket) => {
         const request = { queue: name, ticket, lease, maxAttempts: limit }
         const taken = Effect.map(queues.Next(request), (element) => ({ element, isWaiting: true }))

@@ -47,7 +47,8 @@ export const draw = (
 /** Whether a handshake is due because the node's handshake data or its members changed. */
 export const isDue = (before: State.State, after: State.State): boolean => {
   if (before.log === after.log) return false
-  const [previous, current] = [Engine.past(before), Engine.past(after)]
+  const previous = Engine.past(before)
+  const current = Engine.past(after)
   return previous.origin !== current.origin || previous.founders !== current.founders
     || Log.membership(before.log) !== Log.membership(after.log)
 }
@@ -77,7 +78,8 @@ const recordPeer = (
 /** Connects two nodes if either has the other's address and neither rejects the handshake. */
 const connect = (introductions: Introductions, one: Introduced, other: Introduced): void => {
   const { refused } = introductions
-  const [isDialled, dialsBack] = [dials(one, other), dials(other, one)]
+  const isDialled = dials(one, other)
+  const dialsBack = dials(other, one)
   if (!isDialled && !dialsBack) return
   const isRejected = Engine.judge(one.state, peerOf(other), isDialled) !== undefined
     || Engine.judge(other.state, peerOf(one), dialsBack) !== undefined

@@ -25,7 +25,8 @@ export interface Options {
 const similarShare = { stored: 0.2, newText: 0.6 }
 
 /** The share of the payloads that repeat an earlier one, and the share of its fields that they change. */
-const [repeatedShare, changedShare] = [0.7, 0.35]
+const repeatedShare = 0.7
+const changedShare = 0.35
 
 export class Candidates {
   private readonly options: Options
@@ -66,7 +67,8 @@ export class Candidates {
   record(candidate: Step, version: Description, reply: unknown, hasChanged: boolean): void {
     const { json, name } = candidate
     if (hasChanged && candidate === this.refreshed) this.creating.add(name)
-    const [kind, earlier] = [kindOf(version, reply), this.earlier.get(name) ?? new EarlierPayloads()]
+    const kind = kindOf(version, reply)
+    const earlier = this.earlier.get(name) ?? new EarlierPayloads()
     this.earlier.set(name, earlier)
     if (hasChanged || kind !== "") earlier.add(kind, json)
   }

@@ -12,7 +12,8 @@ export const tagOf = (version: Description, name: string): string =>
 
 /** Splits a command's name in the log into its service, and the tag that the service's code uses. */
 export const locate = (version: Description, name: string): { readonly id: string; readonly tag: string } => {
-  const [tag, ids] = [tagOf(version, name), version.services?.map(({ id }) => id) ?? []]
+  const tag = tagOf(version, name)
+  const ids = version.services?.map(({ id }) => id) ?? []
   // Only the first service's commands have no prefix.
   const [id] = ids.slice(1).filter((each) => tag.startsWith(`${each}/`)).toSorted((a, b) => b.length - a.length)
   return id === undefined ? { id: ids[0] ?? "", tag } : { id, tag: tag.slice(id.length + 1) }
@@ -32,7 +33,8 @@ const replacedIn = (before: Description, after: Description): ReadonlyArray<Repl
     const old = deployedNames.get(tag)?.find((name) => !isPrevious(before, name))
     const [own, previous] = [false, true].map((wanted) => names.find((name) => isPrevious(after, name) === wanted))
     if (old === undefined || own === undefined || names.some((name) => Object.hasOwn(before.payloads, name))) return []
-    const [deployed, next] = [versionOf(before, old), versionOf(after, own)]
+    const deployed = versionOf(before, old)
+    const next = versionOf(after, own)
     if (deployed >= next) return []
     return [{
       ...locate(after, own),

@@ -36,7 +36,8 @@ const samplesOf = (schema: Entry["schema"], seed: number): Effect.Effect<Readonl
 const changedResult = Effect.fnUntraced(function*({ call, computes }: Step, next: Step | undefined, seed: number) {
   if (computes === undefined) return undefined
   for (const json of yield* samplesOf(computes.input, seed)) {
-    const [old, own] = [Result.try(() => computes.run(json)), Result.try(() => next?.computes?.run(json))]
+    const old = Result.try(() => computes.run(json))
+    const own = Result.try(() => next?.computes?.run(json))
     // A step may be corrected for an input on which it threw.
     if (Result.isFailure(old) || Equal.equals(old, own)) continue
     const input = JSON.stringify(json).slice(0, 300)
@@ -67,7 +68,8 @@ const restore = Effect.fnUntraced(
 
 /** A node must get the same state from an old snapshot, whether or not the deployed version has rewritten it. */
 const changedRestore = Effect.fnUntraced(function*(before: Service, after: Service, state: string) {
-  const [old, own] = [yield* restore(before, state), yield* restore(after, state)]
+  const old = yield* restore(before, state)
+  const own = yield* restore(after, state)
   if (Result.isFailure(old)) return undefined
   if (Result.isFailure(own)) return `a node can no longer read that version (${own.failure})`
   const rewritten = yield* restore(after, old.success)

@@ -78,7 +78,8 @@ export class EditSearch {
 
   /** The lines of the failure: one example, and the remedies for all edits. Empty if no edit has been found. */
   get report(): ReadonlyArray<string> {
-    const [[first], [rejection]] = [this.found.values(), this.rejections]
+    const [first] = this.found.values()
+    const [rejection] = this.rejections
     const example = first === undefined ? rejection?.what : formatFailure(first)
     if (example === undefined) return []
     const stuck = [...this.found].filter(([, { failure }]) => failure._tag === "Stuck").map(([name]) => name)

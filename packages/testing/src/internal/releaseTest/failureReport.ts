@@ -41,7 +41,8 @@ const labels = {
 /** Shows the commands, and the difference that they lead to. */
 export const formatFailure = ({ failure, steps }: Found): string => {
   if (failure._tag === "Stuck") return `a node on the new version stops applying ${after(steps)}\n${failure.why}`
-  const [one, other] = [plain(failure.states[0]), plain(failure.states[1])]
+  const one = plain(failure.states[0])
+  const other = plain(failure.states[1])
   const [first, second] = labels[failure._tag]
   return [
     `nodes would ${failure._tag === "Replied" ? "reply differently" : "diverge"} ${after(steps)}`,

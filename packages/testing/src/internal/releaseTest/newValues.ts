@@ -24,7 +24,8 @@ const countFor = (root: SchemaAST.AST): number => {
 }
 
 /** The maximum number and total JSON length of a command's variants. Each set of boundaries has its own budget. */
-const [maxVariants, maxCharacters] = [5000, 64 * 1024 * 1024]
+const maxVariants = 5000
+const maxCharacters = 64 * 1024 * 1024
 
 /** The maximum number of JSON characters in an error message. */
 const maxShown = 500
@@ -51,7 +52,8 @@ function* withBoundaries(
   const [first] = samples
   if (first === undefined) return
   for (const boundaries of all) {
-    let [variants, characters] = [0, 0]
+    let variants = 0
+    let characters = 0
     for (const json of boundaryValues(ast, boundaries, samples.map((sample) => sample.json))) {
       const step = first.writer.rewrite(first, json)
       if (step !== undefined) yield step

@@ -48,7 +48,8 @@ export class NodePair extends Node {
       const newReply = yield* newer.apply(step, steps, context)
       if (step !== undefined && Replies.difference(step.name, [before, oldReply], [after, newReply])) return false
       if (isRejected && !Replies.isSuccess(after, newReply)) return true
-      const [old, next] = [yield* this.state, yield* newer.state]
+      const old = yield* this.state
+      const next = yield* newer.state
       if (old === next || (old === this.compared[0] && next === this.compared[1])) return true
       this.compared = [old, next]
       const upgraded = new Node(yield* after.machine, 2)

@@ -23,7 +23,8 @@ const maxQueryNumber = 100_000
 
 /** Returns a function that lists the leaves of a value. An invalid value has none. */
 const readerOf = (schema: Codec): (value: unknown) => ReadonlyArray<Leaf> => {
-  const [encode, fields] = [Schema.encodeUnknownOption(Schema.toCodecJson(schema)), fieldsOf(schema)]
+  const encode = Schema.encodeUnknownOption(Schema.toCodecJson(schema))
+  const fields = fieldsOf(schema)
   return (value) => Option.match(encode(value), { onNone: () => [], onSome: (json) => leavesOf(json, fields) })
 }
 
@@ -124,7 +125,8 @@ export class Observer {
 
   /** A description has no state schema, so field names count as record keys. Each is new only once. */
   private newInState(state: string): ReadonlyArray<Leaf> {
-    const [leaves, before] = [leavesOf(Json.parse(state), new Set()), this.stored]
+    const leaves = leavesOf(Json.parse(state), new Set())
+    const before = this.stored
     this.stored = new Set(leaves.map(({ value }) => value))
     return leaves.filter(({ value }) => !before.has(value))
   }
@@ -138,7 +140,8 @@ export class Observer {
       const payload = leavesOf(json, variants.fields).some(isHuge) ? Option.none() : decode(json)
       if (Option.isNone(payload)) return []
       const result = yield* node.query(name, payload.value, applied?.steps ?? 0, applied?.now ?? 0)
-      const [leaves, before] = [Option.toArray(result).flatMap(read), this.returned.get(query)]
+      const leaves = Option.toArray(result).flatMap(read)
+      const before = this.returned.get(query)
       this.returned.set(query, new Set(leaves.map(({ value }) => value)))
       return leaves.filter(({ value }) => before?.has(value) !== true)
     }

@@ -156,7 +156,8 @@ const mix = (step: Step, seen: Array<unknown>, random: Random.Random): Step => {
 }
 
 /** The number of commands during the mixed-version phase, and after it. */
-const [shared, later] = [30, 12]
+const shared = 30
+const later = 12
 
 /** Commands to choose from. Each list holds payloads of one command, as one version writes them. */
 export type Choices = ReadonlyArray<ReadonlyArray<Step>>
@@ -178,7 +179,8 @@ export const sample = Effect.fnUntraced(
         ),
         (lists) => lists.filter((steps) => steps.length > 0)
       )
-    const [ofBefore, ofAfter] = [yield* generate(before), yield* generate(after)]
+    const ofBefore = yield* generate(before)
+    const ofAfter = yield* generate(after)
     const both = [...ofBefore, ...ofAfter.map((steps) => steps.filter(({ isShared }) => isShared))]
     return { shared: both.filter((steps) => steps.length > 0), later: ofAfter } satisfies Samples
   }

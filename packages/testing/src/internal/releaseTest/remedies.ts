@@ -30,7 +30,8 @@ const forCommands = (after: Description, names: ReadonlyArray<string>, { payload
       deployed: versionOf(after, name),
       hasNewPayload: payloads.has(name)
     }))
-  const [undeclared, mismatched] = [editsWhere(false), editsWhere(true)]
+  const undeclared = editsWhere(false)
+  const mismatched = editsWhere(true)
   return [
     ...undeclared.length === 0 ? [] : [DeployAdvice.declareEdits(undeclared), DeployAdvice.skipRolledBack],
     ...mismatched.length === 0 ? [] : [DeployAdvice.matchPrevious(mismatched)]

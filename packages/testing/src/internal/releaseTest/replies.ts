@@ -34,6 +34,7 @@ export const difference = (
   [before, oldReply]: readonly [Description, unknown],
   [after, newReply]: readonly [Description, unknown]
 ): readonly [after: string, before: string] | undefined => {
-  const [next, old] = [format(name, newReply, after, before), format(name, oldReply, before, before)]
+  const next = format(name, newReply, after, before)
+  const old = format(name, oldReply, before, before)
   return next === undefined || old === undefined || next === old ? undefined : [next, old]
 }

@@ -67,7 +67,8 @@ const deletedDueIn = ({ services = [] }: Description, lacked: Capabilities): Rea
  * with the former.
  */
 export const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, target: string) {
-  const [old, own] = [(yield* before.machine).abilities ?? [], (yield* after.machine).abilities ?? []]
+  const old = (yield* before.machine).abilities ?? []
+  const own = (yield* after.machine).abilities ?? []
   const choose = ({ times }: Description, offered: Capabilities, agreed: Capabilities, common = offered) => {
     const wanted = offered.filter((each) => !each.startsWith("-"))
     return times?.choose(wanted, { agreed, common, hasLevel3: true, isEnabled: () => true }) ?? wanted
@@ -118,7 +119,8 @@ export const compare = Effect.fnUntraced(
     const idle = new Node(yield* after.machine, 1)
     let hasChanged = false
     const outcomes: Array<Outcome> = []
-    let [now, previous] = [0, initial]
+    let now = 0
+    let previous = initial
     let upgraded = yield* upgrade(older, initial, 0)
     for (const [offset, step] of steps.entries()) {
       const position = offset + 1

@@ -56,7 +56,8 @@ export const leavesOf = (json: unknown, fields: ReadonlySet<PropertyKey>): Reado
 }
 
 /** The pool holds the values of this many commands, and this many values for each. */
-const [maxGroups, maxValues] = [64, 64]
+const maxGroups = 64
+const maxValues = 64
 
 /** Picks a value of the same type as `leaf`, or undefined if there is none. */
 export type Source = (leaf: Leaf) => Leaf["value"] | undefined

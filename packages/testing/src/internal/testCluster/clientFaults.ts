@@ -46,7 +46,9 @@ export const proxy: Fault = {
   happen: Effect.fnUntraced(function*({ web }) {
     if (web === undefined) return
     const randomProbability = Effect.map(oneOf([0, 0.1, 0.4, 0.9]), (probability = 0) => probability)
-    const [cut, double, refuse] = [yield* randomProbability, yield* randomProbability, yield* randomProbability]
+    const cut = yield* randomProbability
+    const double = yield* randomProbability
+    const refuse = yield* randomProbability
     const change = (faults: ProxyFaults) => Effect.sync(() => void (web.faults = faults))
     const inject = change({ cut, double, refuse, delay: [0, yield* Random.nextIntBetween(0, 2000)] })
     yield* Effect.ensuring(Effect.andThen(inject, randomDelay), change(noFaults))

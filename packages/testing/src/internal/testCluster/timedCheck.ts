@@ -71,7 +71,8 @@ export const check = <State, Action, Result>(
   restorations: ReadonlyArray<RestoreCheck.Restoration>
 ): Linearizability.Verdict<unknown, unknown, unknown> => {
   const history = operations.flatMap((operation, index) => {
-    const [{ action, outcome }, now = []] = [operation, times[index]]
+    const { action, outcome } = operation
+    const now = times[index] ?? []
     const expected = outcome._tag === "Ok" ? outcome : undefined
     return now.length === 0 ? [] : [{ ...operation, action: timed(action, now, expected) }]
   })

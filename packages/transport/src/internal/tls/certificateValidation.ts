@@ -64,7 +64,8 @@ export const validate = (
 ): string | undefined => {
   if (own === undefined) return "there is no certificate"
   for (const { subject, validFrom, validTo } of [own, ...intermediates]) {
-    const [notBefore, notAfter] = [Date.parse(validFrom), Date.parse(validTo)]
+    const notBefore = Date.parse(validFrom)
+    const notAfter = Date.parse(validTo)
     if (notBefore > now) return `the certificate of ${subject} is not valid until ${new Date(notBefore).toISOString()}`
     if (notAfter < now) return `the certificate of ${subject} expired on ${new Date(notAfter).toISOString()}`
   }

@@ -223,7 +223,9 @@ const readPreVoteReply = (reader: ByteReader, header: Header): Message.PreVoteRe
 
 const readAppendEntries = (reader: ByteReader, header: Header, waivesLease: boolean) => {
   const previous = readPosition(reader, header)
-  const [last, commit, sequence] = [reader.u53(), reader.u53(), reader.u53()]
+  const last = reader.u53()
+  const commit = reader.u53()
+  const sequence = reader.u53()
   const runs = readRuns(reader, header)
   const count = last - previous.index
   if (count < 0) throw content(`the last index ${last} is before the previous index ${previous.index}`)
@@ -246,8 +248,10 @@ const readMemberships = (entries: Entries): ReadonlyArray<Log.MembershipEntry> =
 }
 
 const readAppendReply = (reader: ByteReader, header: Header): Message.AppendReply => {
-  const [sequence, accepted] = [reader.u53(), reader.bool()]
-  const [match, last] = [reader.u53(), reader.u53()]
+  const sequence = reader.u53()
+  const accepted = reader.bool()
+  const match = reader.u53()
+  const last = reader.u53()
   const runs = readRuns(reader, header)
   if ((runs.at(-1)?.start ?? 0) > last) throw content("a run starts past the end of the log")
   const { from, term } = header
@@ -256,7 +260,10 @@ const readAppendReply = (reader: ByteReader, header: Header): Message.AppendRepl
 
 const readInstallSnapshot = (reader: ByteReader, header: Header) => {
   const position = readPosition(reader, header)
-  const [size, checksum, offset, length] = [reader.u53(), reader.u53(), reader.u53(), reader.u53()]
+  const size = reader.u53()
+  const checksum = reader.u53()
+  const offset = reader.u53()
+  const length = reader.u53()
   const sequence = reader.u53()
   const membership = MembershipCodec.decode(reader.raw(reader.u32()))
   if (position.term === 0 || position.index === 0) throw content("a snapshot of an empty log")
@@ -272,8 +279,11 @@ const readInstallSnapshot = (reader: ByteReader, header: Header) => {
 }
 
 const readSnapshotReply = (reader: ByteReader, header: Header): Message.SnapshotReply => {
-  const [sequence, offset, index] = [reader.u53(), reader.u53(), reader.u53()]
-  const [received, stored] = [reader.u53(), reader.u53()]
+  const sequence = reader.u53()
+  const offset = reader.u53()
+  const index = reader.u53()
+  const received = reader.u53()
+  const stored = reader.u53()
   if (stored > received) throw content(`${stored} bytes are reported as stored, but only ${received} as received`)
   return { _tag: "SnapshotReply", ...header, sequence, offset, index, received, stored }
 }

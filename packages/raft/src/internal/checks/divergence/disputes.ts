@@ -49,7 +49,8 @@ export class Disputes {
     // Older versions do not store which state machines differed, so assume that all did.
     const disputed = record?.read("disputed")
     this.disputed = isMachineList(disputed) && disputed.length > 0 ? disputed : machines
-    const [tied, replaced] = [record?.read("tied") ?? machines, record?.read("replaced")]
+    const tied = record?.read("tied") ?? machines
+    const replaced = record?.read("replaced")
     const listed = this.isUnconfirmed && isMachineList(tied) ? tied : []
     // Adding or removing a part can change a state machine's ID. An unknown ID stands for all state machines.
     this.toSetAside = listed.every((machine) => machines.includes(machine)) ? listed : machines

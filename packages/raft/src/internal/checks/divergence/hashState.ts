@@ -29,7 +29,9 @@ export const hashState = (machine: string, state: KeptState, meter: WorkMeter, i
     const { ready } = state
     if (ready !== undefined && Option.isNone(yield* Effect.timeoutOption(ready, readyTimeout))) return undefined
     yield* yield* HashDelay
-    let [sum, size, restedAt] = [0, 0, meter.millis]
+    let sum = 0
+    let size = 0
+    let restedAt = meter.millis
     for (const chunk of meter.steps(() => state.bytes())) {
       sum = meter.step(() => Checksum.crc32(chunk, sum))
       size += chunk.length

@@ -146,7 +146,8 @@ export class Quarantine {
 
   /** Whether the state has matched a majority since the verdict, or no other voter has a state any more. */
   private isOverturned(verdict: Verdict): boolean {
-    const [{ id }, membership] = [this.options, this.options.membership()]
+    const { id } = this.options
+    const membership = this.options.membership()
     return Equal.equals(membersOf(membership).filter((member) => isVoter(membership, member)), [id]) ||
       this.hashes.lastAgreement(this.machinesOf(verdict), [id], membership) >= Math.max(1, verdict.after)
   }

@@ -115,7 +115,8 @@ export class StateHashes {
 
   /** Restarts the comparison at an index. Only the hash of `id` is kept, so the other members must report again. */
   restart(after: Index, id: NodeId, now: number): void {
-    const [own, isCopy] = [this.get(after, id), this.all.get(after)?.copies.has(id) === true]
+    const own = this.get(after, id)
+    const isCopy = this.all.get(after)?.copies.has(id) === true
     this.all.delete(after)
     if (own !== undefined) this.add(after, id, own, now, isCopy)
   }

@@ -67,10 +67,12 @@ export type ServeTyped = (to: NodeId, request: typeof Request.Type) => Effect.Ef
 const messages = JsonChannel.make<AnyRequest | typeof Response.Type>(Schema.Union([Request, VerifyRequest, Response]))
 
 /** A request is repeated after this many milliseconds, at most `maxRetries` times. Older versions never respond. */
-const [responseTimeout, maxRetries] = [1000, 4] as const
+const responseTimeout = 1000
+const maxRetries = 4
 
 /** While the member takes a snapshot, it is polled at this interval in milliseconds, for at most ten minutes. */
-const [pollInterval, maxPolls] = [100, 6000] as const
+const pollInterval = 100
+const maxPolls = 6000
 
 export class FetchFailed extends Data.TaggedError("FetchFailed")<{ readonly message: string }> {}
 
@@ -154,7 +156,8 @@ export class PeerSnapshots {
         { offset: 0, sum: 0 },
         ({ offset, sum: before }) =>
           Effect.flatMap(offset === 0 ? Effect.succeed(first) : this.chunkAt(from, wanted, offset), (chunk) => {
-            const [end, sum] = [offset + chunk.bytes.length, crc32(chunk.bytes, before)]
+            const end = offset + chunk.bytes.length
+            const sum = crc32(chunk.bytes, before)
             const isLast = end >= chunk.size
             const isIntact = chunk.index === first.index &&
               (isLast ? matches({ size: end, checksum: sum }, chunk) : end > offset)
@@ -217,7 +220,8 @@ export class PeerSnapshots {
   }
 
   private serveVerify(source: Source, to: NodeId, after: Index, prepare: Prepare): Effect.Effect<Result> {
-    const [applied, verify] = [source.trustedIndex(to), source.verifyOnRequest]
+    const applied = source.trustedIndex(to)
+    const verify = source.verifyOnRequest
     if (applied === undefined || verify === undefined) return Effect.succeed("rejected")
     if (applied < after) return Effect.succeed("pending")
     if (after > this.verified.covers) return prepare(this.recordVerify(source, verify, to, applied))

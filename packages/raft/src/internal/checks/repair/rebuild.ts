@@ -115,7 +115,8 @@ export class Rebuild {
   constructor(options: Options) {
     this.options = options
     const { applier, check, current, members, record } = options
-    const [stored, { index }] = [record.read("suspectUpTo"), current.state.snapshot]
+    const stored = record.read("suspectUpTo")
+    const { index } = current.state.snapshot
     // The restart has replaced the discarded state, so only the existing snapshot is suspect.
     if (typeof stored === "number" && index > 0 && index <= stored) this.suspectUpTo = index
     const installedAt = record.read("installedAt")

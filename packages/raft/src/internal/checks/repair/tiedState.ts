@@ -127,7 +127,8 @@ export class TiedState {
 
   /** Stores the tied states, if there are any. The state machine must be idle. */
   readonly save: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
-    const [machines, index] = [this.unsaved, this.options.lastApplied()]
+    const machines = this.unsaved
+    const index = this.options.lastApplied()
     if (machines.length > 0) {
       if (index > 0) yield* Effect.catchCause(this.write(machines, index), logFailure)
       this.savedAt = index

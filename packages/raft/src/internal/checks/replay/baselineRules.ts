@@ -132,7 +132,8 @@ const judge = (draft: Draft, baseline: Baseline, replayed: ServiceHashes, failur
 /** Records what a baseline has settled, and leaves its incomparable services to the reference. */
 const recordComparison = (draft: Draft, baseline: Baseline, comparison: ReturnType<typeof compare>): void => {
   const { facts: { activity, isAlone }, state: { handlers, record } } = draft
-  const [{ checkpoint, index }, { compared, replay, reshaped }] = [baseline, comparison]
+  const { checkpoint, index } = baseline
+  const { compared, replay, reshaped } = comparison
   draft.set({ handlers: Handlers.match(handlers, compared) })
   if (replay === "Equal") {
     draft.cover(activity, baseline.isConfirmed)
@@ -184,7 +185,8 @@ const blockIfUnmigrated = (draft: Draft, services: Names, index: Index, { confli
  * the checkpoint may get other results too.
  */
 const adopt = (draft: Draft, baseline: Baseline, differing: Names): void => {
-  const [{ setup }, { code, index, term }] = [draft.state, baseline]
+  const { setup } = draft.state
+  const { code, index, term } = baseline
   const handlers = Handlers.forgetCalls(draft.state.handlers)
   draft.act({ _tag: "ForgetSkipped" })
   // With unchanged sources, the cause may be a nondeterministic handler, and then no version could start.
@@ -202,7 +204,8 @@ const adopt = (draft: Draft, baseline: Baseline, differing: Names): void => {
  */
 export const onUnverifiedAlone = (draft: Draft): void => {
   const { handlers, rewritten, setup: { lastAtStart } } = draft.state
-  const [since, unverified] = [Handlers.since(handlers), Handlers.unverified(handlers)]
+  const since = Handlers.since(handlers)
+  const unverified = Handlers.unverified(handlers)
   draft.set({ migrated: undefined })
   if (since > lastAtStart || accepts(draft.state, since)) return draft.trust()
   if (rewritten.some((id) => Handlers.hasRunIn(handlers, id))) {

@@ -49,7 +49,9 @@ export class CheckpointSchedule {
   }
 
   readonly run: Effect.Effect<never> = Effect.gen({ self: this }, function*() {
-    const [{ clock }, budget, backoff] = [this, new TimeBudget(), new Backoff(backoffLimits)]
+    const { clock } = this
+    const budget = new TimeBudget()
+    const backoff = new Backoff(backoffLimits)
     while (true) {
       yield* this.isUnsaved.await
       yield* Effect.sleep(Math.max(saveDelay, budget.exhaustedUntil - clock.now()))

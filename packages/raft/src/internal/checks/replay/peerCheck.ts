@@ -121,7 +121,8 @@ export const onHoldEnded = (draft: Draft, { answers, millis, outcome }: EventOf<
 
 /** This node is outvoted or tied. */
 export const onMismatched = (draft: Draft, event: EventOf<"Mismatched">): void => {
-  const [{ hasUnverifiedPeer, hasVerifiedPeer, index }, { contestedAt, handlers, record }] = [event, draft.state]
+  const { hasUnverifiedPeer, hasVerifiedPeer, index } = event
+  const { contestedAt, handlers, record } = draft.state
   if (draft.facts.isBlocked) return
   const since = Handlers.since(handlers)
   // Stop only beside a member without unverified handlers, so that a nondeterministic handler cannot stop them all.

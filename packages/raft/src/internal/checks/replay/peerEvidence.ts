@@ -56,7 +56,8 @@ const compare = (own: Report, peer: Report, confirmed: ReadonlySet<string>): Pic
   if (own.hash === undefined || peer.hash === undefined) return { result: "Incomparable" }
   if (formOf(own.hash) === formOf(peer.hash)) return { result: resultOf(own.hash === peer.hash, peer) }
   if (own.services === undefined || peer.services === undefined) return { result: "Incomparable" }
-  const [{ different, equal }, { edited = [] }] = [compareServices(own, peer), own]
+  const { different, equal } = compareServices(own, peer)
+  const { edited = [] } = own
   const unconfirmed = edited.filter((id) => !confirmed.has(id))
   if (different.some((id) => !confirmed.has(id))) return { result: resultOf(false, peer), unconfirmed }
   return { result: edited.every((id) => equal.includes(id)) ? resultOf(true, peer) : "Incomparable", unconfirmed }

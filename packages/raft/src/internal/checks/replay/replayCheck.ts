@@ -179,7 +179,8 @@ export class ReplayCheck {
   /** This node is outvoted or tied. */
   onMismatch(index: Index): void {
     const { evidence } = this.peers
-    const [hasVerifiedPeer, hasUnverifiedPeer] = [evidence.hasReport(index, false), evidence.hasReport(index, true)]
+    const hasVerifiedPeer = evidence.hasReport(index, false)
+    const hasUnverifiedPeer = evidence.hasReport(index, true)
     this.dispatch({ _tag: "Mismatched", index, hasVerifiedPeer, hasUnverifiedPeer })
   }
 
@@ -354,7 +355,8 @@ export class ReplayCheck {
   readonly saveAsMember = Effect.gen({ self: this }, function*() {
     const { checkpoints, host: { settled: index }, options: { current, record, typed }, trace: { activity } } = this
     if (index === undefined || !this.dispatch({ _tag: "Stopping", index }).maySave) return
-    const [term, bytes] = [Log.termAt(current.state.log, index), typed.encode()]
+    const term = Log.termAt(current.state.log, index)
+    const bytes = typed.encode()
     const hashes = activity > this.state.covered.latest ? yield* this.hash() : {}
     if (typeof term !== "number" || !this.isUndisputedMember) return
     this.dispatch({ _tag: "HashedAtStop", capture: { index, activity, hashes } })

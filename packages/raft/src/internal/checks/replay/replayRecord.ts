@@ -87,7 +87,8 @@ export const write = ({ current: { state }, record, termAtStart }: Options, valu
  * latest checkpoint, and its latest hashes if they are newer.
  */
 export const withBaseline = (stored: Stored, baseline: Baseline, isAlone: boolean): Stored => {
-  const [{ baselines }, { checkpoint, index, isConfirmed }] = [stored, baseline]
+  const { baselines } = stored
+  const { checkpoint, index, isConfirmed } = baseline
   const isAnchor = (each: Baseline) => isAlone ? each.checkpoint !== undefined : each.isConfirmed
   const earlier = isConfirmed || checkpoint !== undefined ? [] : baselines.filter(isAnchor)
   // A divergence check can finish after a later checkpoint, and before an earlier one.

@@ -72,7 +72,8 @@ const contradictedBy = ({ comparing: stage }: State, event: Event) => {
 
 /** Returns the invariant that a step has violated, if any. */
 const violationIn = (before: State, event: Event, { facts, maySave, state }: Draft): string | undefined => {
-  const [baseline, { edited, unverified }] = [contradictedBy(before, event), state.handlers]
+  const baseline = contradictedBy(before, event)
+  const { edited, unverified } = state.handlers
   if (baseline?.isConfirmed === true && !accepts(state, baseline.index) && !state.pending.includes(baseline)) {
     return "a replay that differs from a confirmed baseline passes it only with acceptReplay"
   }

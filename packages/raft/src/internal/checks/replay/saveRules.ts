@@ -33,7 +33,8 @@ export const onCompared = (draft: Draft, { agreed, captures }: EventOf<"Compared
   // With a witness, this node may be the only one in the quorum that has applied an entry.
   const keepsOwn = (isAlone || hasWitness) && handlers.unverified.length === 0
   for (const capture of captures) {
-    const [{ activity, index }, { covered }] = [capture, draft.state]
+    const { activity, index } = capture
+    const { covered } = draft.state
     const isConfirmed = index === agreed && !isAlone
     if (isConfirmed ? activity > covered.confirmed : keepsOwn && activity > covered.latest) {
       draft.cover(activity, isConfirmed)

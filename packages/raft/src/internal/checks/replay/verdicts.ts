@@ -46,7 +46,8 @@ export type PeerVerdict =
 /** Judges a member whose edited handlers have applied entries of the past that no baseline covers. */
 export const afterPeers = (answers: ReadonlyArray<Answer>, { contradiction, expectsMore }: PeerFacts): PeerVerdict => {
   const find = (wanted: Answer["result"]) => answers.find(({ result }) => result === wanted)
-  const [equal, different] = [find("Equal"), find("Different")]
+  const equal = find("Equal")
+  const different = find("Different")
   if (equal) return { _tag: "Trust", answer: equal }
   if (expectsMore) return { _tag: "Wait" }
   if (different) return { _tag: "BlockEdited", answer: different }

@@ -74,7 +74,8 @@ export class ClusterDate {
 
   /** Runs at the start of each iteration. `timeLead` is defined if this node can append entries; see `LeaderDate`. */
   next(state: State, timeLead: number | undefined): Step {
-    const [wall, now] = [this.wallClock, nowOf(this.options.clock)]
+    const wall = this.wallClock
+    const now = nowOf(this.options.clock)
     const role = this.roleIn(state, now, wall - now)
     if (role?._tag !== "Leader") {
       if (this.askers.size > 0) this.askers.clear()
@@ -142,7 +143,8 @@ export class ClusterDate {
   }
 
   private newRole(state: State, now: number): ClusterDate["role"] {
-    const [{ current, limits, notes, sessionTable }, { id, leader }] = [this.options, state]
+    const { current, limits, notes, sessionTable } = this.options
+    const { id, leader } = state
     if (!this.isActive(state)) return void this.warnings.update([])
     if (leader === undefined) return undefined
     if (!isLeader(state)) {

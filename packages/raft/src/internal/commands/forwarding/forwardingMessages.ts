@@ -104,7 +104,9 @@ const isNumber = (value: number): boolean => Number.isSafeInteger(value) && valu
 
 const decodeCommands = (frame: Uint8Array, view: DataView): Commands | undefined => {
   if (frame.length < commandsBytes) return undefined
-  const [session, first, last] = [view.getFloat64(1), view.getFloat64(13), view.getFloat64(21)]
+  const session = view.getFloat64(1)
+  const first = view.getFloat64(13)
+  const last = view.getFloat64(21)
   const count = view.getUint32(29)
   const head = commandsBytes + 4 * count
   if (![session, first, last].every(isNumber) || last < first || frame.length < head) return undefined
@@ -123,7 +125,9 @@ const decodeCommands = (frame: Uint8Array, view: DataView): Commands | undefined
 const decodeResponse = (frame: Uint8Array, view: DataView): LeaderResponse | undefined => {
   const isWanted = frame[0] === kinds.wanted
   if (frame.length !== (isWanted ? wantedBytes : takenBytes)) return undefined
-  const [session, round, next] = [view.getFloat64(1), view.getUint32(9), view.getFloat64(13)]
+  const session = view.getFloat64(1)
+  const round = view.getUint32(9)
+  const next = view.getFloat64(13)
   if (!isNumber(session) || !isNumber(next)) return undefined
   return isWanted
     ? { _tag: "Wanted", session, round, next, pause: view.getUint32(21) }

@@ -28,7 +28,8 @@ export const isWithheld = (
   const membership = Log.membership(state.log)
   if (isWitness(membership, to)) return false
   if (isUntrustedFor(guard, state, to)) return true
-  const [peers, isLast] = [peersOf(state, to), offset + length >= snapshot.size]
+  const peers = peersOf(state, to)
+  const isLast = offset + length >= snapshot.size
   if (guard.check.awaitsComparison(snapshot.index, peers)) return isLast
   if (isLast && peers.length > 0 && isVoter(membership, to)) guard.rebuild?.verifyOnSend.request(snapshot)
   return false

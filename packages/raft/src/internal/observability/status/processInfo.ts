@@ -34,7 +34,8 @@ export const make = (
 ): () => ProcessInfo => {
   if (storage.size === undefined && stateBytes === undefined) return () => ({ release })
   const size = () => (storage.size?.() ?? 0) + (stateBytes?.() ?? 0)
-  let [report, measuredAt] = [reportOf(size), now()]
+  let report = reportOf(size)
+  let measuredAt = now()
   return () => {
     if (now() - measuredAt >= maxAge) [report, measuredAt] = [reportOf(size), now()]
     return report

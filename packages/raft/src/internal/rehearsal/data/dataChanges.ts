@@ -85,7 +85,8 @@ const countRows = (typed: Values.Typed, path: string, scope: StepScope, counts: 
 /** The rows of each table, map, record, set and array. Empty for a deploy without new steps. */
 export const rowCounts = (service: string, stored: Version, migrated: Version): ReadonlyArray<RowCount> => {
   if (!hasNewSteps(stored.service, migrated.service)) return []
-  const [before, after] = [new Map<string, number>(), new Map<string, number>()]
+  const before = new Map<string, number>()
+  const after = new Map<string, number>()
   countRows(typedOf(stored), "state", StepScope.of([...newStepsOf(stored.service, migrated.service).keys()]), before)
   countRows(typedOf(migrated), "state", StepScope.of([]), after)
   return Arr.dedupe([...before.keys(), ...after.keys()])

@@ -18,7 +18,8 @@ const byKey = ({ key: ast }: Collection): Identify => ([key]) => isObject(key) ?
 
 /** Identifies a row by the fields that both versions have, apart from those that a step targets. */
 const byContent = (from: Collection, to: Collection, scope: StepScope): Identities => {
-  const [stored, migrated] = [fieldsOf(from.row), fieldsOf(to.row)]
+  const stored = fieldsOf(from.row)
+  const migrated = fieldsOf(to.row)
   if (stored === undefined || migrated === undefined) {
     return [([, row]) => Values.textOf([from.row, row]), ([, row]) => Values.textOf([to.row, row])]
   }

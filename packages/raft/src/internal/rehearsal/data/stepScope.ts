@@ -83,7 +83,8 @@ export class StepScope {
   fateOf(stored: string): Fate {
     return cached(this.#fates, stored, () => {
       const inner: Array<Cursor> = []
-      let [name, isTargeted] = [stored, false]
+      let name = stored
+      let isTargeted = false
       for (const cursor of this.#cursors) {
         if (cursor.path.length > 0 && !entersField(cursor, name)) continue
         const { path, step } = cursor

@@ -21,7 +21,8 @@ const editOf = ({ name, tag, version }: Handler, facts: ReadonlyArray<Fact>): Re
 
 /** Names all commands of the service that need the same remedy, so that one more rehearsal suffices. */
 const remedyOf = (flaw: EditFlaw, facts: ReadonlyArray<Fact>): string => {
-  const [{ handler, service }, isPrevious] = [flaw, isOfPrevious(flaw)]
+  const { handler, service } = flaw
+  const isPrevious = isOfPrevious(flaw)
   if (handler.tag === undefined) return isPrevious ? Advice.matchPreviousDue : Advice.declareDueEdit(handler.version)
   const alike = facts.filter(isEdit).filter((each) => each.service === service && isOfPrevious(each) === isPrevious)
   const edits = Arr.dedupeWith(alike.map((each) => each.handler), (one, other) => one.name === other.name)

@@ -61,7 +61,8 @@ const narrow = (change: Change): Change => {
   const shape = Rows.partsOf(change.ast)
   if (shape._tag !== "Union") return change
   const index = shape.indexOf(change.after)
-  const [ast, before] = [shape.members[index], shape.indexOf(change.before) === index ? change.before : undefined]
+  const ast = shape.members[index]
+  const before = shape.indexOf(change.before) === index ? change.before : undefined
   return ast === undefined ? change : { ast, before, after: change.after }
 }
 
@@ -134,8 +135,10 @@ export class ChangeDiff {
 
   /** Returns undefined if the values have no corresponding parts. */
   #parts(old: Change, next: Change, place: Place): unknown {
-    const [one, other] = [Rows.partsOf(old.ast), Rows.partsOf(next.ast)]
-    const [oldFields, fields] = [Rows.fieldsOf(one), Rows.fieldsOf(other)]
+    const one = Rows.partsOf(old.ast)
+    const other = Rows.partsOf(next.ast)
+    const oldFields = Rows.fieldsOf(one)
+    const fields = Rows.fieldsOf(other)
     if (oldFields && fields) {
       return areOtherVariants(oldFields, fields) ? undefined : this.#struct(old, oldFields, next, fields, place)
     }
@@ -145,12 +148,14 @@ export class ChangeDiff {
     }
     if (one._tag === "Option" && other._tag === "Option") {
       if ([old, next].every(({ after }) => Option.isOption(after) && Option.isNone(after))) return next.after
-      const [was, is] = [inside(old, one.value, someIn), inside(next, other.value, someIn)]
+      const was = inside(old, one.value, someIn)
+      const is = inside(next, other.value, someIn)
       if (was.after === undefined || is.after === undefined) return undefined
       const value = this.#visit(was, is, place)
       return Object.is(value, is.after) ? next.after : Option.some(value)
     }
-    const [oldElement, element] = [Rows.elementOf(one), Rows.elementOf(other)]
+    const oldElement = Rows.elementOf(one)
+    const element = Rows.elementOf(other)
     return oldElement && element && this.#array({ ...old, ast: oldElement }, { ...next, ast: element }, place)
   }
 
@@ -215,8 +220,10 @@ export class ChangeDiff {
 
   /** The schemas are those of an element. An element that has only moved costs a comparison of references. */
   #array(old: Change, next: Change, { key, path }: Place): unknown {
-    const [oldBefore, oldAfter] = [arrayOf(old.before), arrayOf(old.after)]
-    const [before, after] = [arrayOf(next.before), arrayOf(next.after)]
+    const oldBefore = arrayOf(old.before)
+    const oldAfter = arrayOf(old.after)
+    const before = arrayOf(next.before)
+    const after = arrayOf(next.after)
     const placeOf = (index: number): Place => ({ path, key: key ?? [SchemaAST.number, index] })
     const indexOf = finder(oldBefore)
     let isCorrected = false

@@ -2,7 +2,8 @@
 import type { Difference } from "./changeDiff.ts"
 import * as Values from "./values.ts"
 
-const [maxText, maxValue] = [1000, 100]
+const maxText = 1000
+const maxValue = 100
 
 const cut = (text: string, max: number): string => text.length > max ? `${text.slice(0, max).toWellFormed()}…` : text
 
@@ -31,7 +32,8 @@ export class Printer {
 
   /** Shows two long strings from shortly before their first difference. */
   contrast(strings: readonly [was: string, is: string]): string {
-    const [was, is] = [this.quote(strings[0]), this.quote(strings[1])]
+    const was = this.quote(strings[0])
+    const is = this.quote(strings[1])
     let same = 0
     while (same < was.length && was[same] === is[same]) same++
     const from = (text: string) => cut(same < 80 ? text : `…${text.slice(same - 40).toWellFormed()}`, maxValue)

@@ -16,7 +16,8 @@ export type Keyed = Of<"Collection" | "Record">
 
 /** Like `shapeOf`, but looks through a decoding default and an encoded `Option`. */
 export const partsOf: (ast: SchemaAST.AST) => Shape = memoize((ast: SchemaAST.AST): Shape => {
-  const [present, some] = [presentOf(ast), presentSomeOf(ast)]
+  const present = presentOf(ast)
+  const some = presentSomeOf(ast)
   if (present !== undefined) return partsOf(present)
   if (some !== undefined) return { _tag: "Option", value: some }
   const shape = shapeOf(ast)

@@ -119,7 +119,8 @@ class PartCalls {
 
   readonly #retry = Effect.fnUntraced({ self: this }, function*(call: Call, isRepeatable: boolean) {
     let end = (yield* Monotonic.now) + this.#timeout
-    let [isRepeat, canExtend] = [false, true]
+    let isRepeat = false
+    let canExtend = true
     while (true) {
       const result = yield* this.#attempt(call, Math.max(1, end - (yield* Monotonic.now)))
       if ("body" in result) return { ...result, isRepeat }

@@ -81,11 +81,13 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
           call,
           (resume) => command([described.id, tag, operation.payload.encode(payload)], resume, read)
         )
-      const [label, schema] = [`${described.id}.${tag}`, operation.payloadSchema]
+      const label = `${described.id}.${tag}`
+      const schema = operation.payloadSchema
       client[tag] = PayloadDefaults.forCommand(label, schema, withChangeWarning(label, schema, send))
     }
     const requestOf = ({ options = {}, payload = {}, tag }: Watched) => {
-      const [{ consistency }, maxAge] = [options, Millis.ofMaxAge(options.maxAge)]
+      const { consistency } = options
+      const maxAge = Millis.ofMaxAge(options.maxAge)
       return {
         see: [described.id, tag, queries.get(tag)?.payload.encode(payload)] as const,
         ...(consistency !== undefined && { consistency }),

@@ -66,7 +66,8 @@ export const of = ({ commands, prefix = "", queries }: Described, encodeResult?:
     error: error === undefined ? undefined : forResult(error, LosslessCodec.make(error))
   })
   const queryOf = (query: Callable): QueryOperation => {
-    const [operation, toResult] = [operationOf(query), QueryErrors.toResult(query.operation)]
+    const operation = operationOf(query)
+    const toResult = QueryErrors.toResult(query.operation)
     const encodeReply = (returned: unknown): Reply => {
       const result = toResult(returned)
       return Result.isSuccess(result)

@@ -4,7 +4,8 @@ import type { Reply } from "./clientMessages.ts"
 /** A non-cryptographic hash. Collisions between different results are very unlikely. */
 const hashOf = (result: unknown): string => {
   const text = JSON.stringify(result) ?? ""
-  let [low, high] = [0x811c9dc5, 0x1000193]
+  let low = 0x811c9dc5
+  let high = 0x1000193
   for (let index = 0; index < text.length; index++) {
     const code = text.charCodeAt(index)
     low = Math.imul(low ^ code, 0x01000193)

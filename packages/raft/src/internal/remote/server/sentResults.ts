@@ -13,7 +13,8 @@ interface Sent {
 }
 
 /** The maximum number of queries tracked, and of results per query. An eviction costs a client one redundant result. */
-const [maxQueries, maxResults] = [1024, 64]
+const maxQueries = 1024
+const maxResults = 64
 
 export class SentResults {
   private readonly queries = new Map<string, Sent>()

@@ -49,7 +49,8 @@ export const schemaCopies: Assumption = {
 /** Returns the schema to which a decoding default was added; undefined if there is no default. */
 export const withoutDefault = (ast: SchemaAST.AST): SchemaAST.AST | undefined => {
   const links: ReadonlyArray<SchemaAST.Link> = ast.encoding ?? []
-  const [first, last] = [links[0], links.at(-1)]
+  const first = links[0]
+  const last = links.at(-1)
   if (first === undefined || last === undefined) return undefined
   if (SchemaAST.isOptional(last.to) && last.to.encoding === undefined && isDefault(last)) {
     return changed(ast, { encoding: links.length > 1 ? links.slice(0, -1) : undefined })
@@ -61,7 +62,8 @@ export const withoutDefault = (ast: SchemaAST.AST): SchemaAST.AST | undefined =>
 
 /** Returns the class in `Schema.optionalKey(Class)`, whose link leads to a copy of the class's struct. */
 export const withoutOptionalKey = (ast: SchemaAST.AST): SchemaAST.AST | undefined => {
-  const [struct, link] = [classFieldsOf(ast), ast.encoding?.length === 1 ? ast.encoding[0] : undefined]
+  const struct = classFieldsOf(ast)
+  const link = ast.encoding?.length === 1 ? ast.encoding[0] : undefined
   if (struct === undefined || link?.to._tag !== "Objects" || link.to === struct) return undefined
   if (link.to.encoding !== undefined || link.to.propertySignatures !== struct.propertySignatures) return undefined
   return changed(ast, { encoding: [new SchemaAST.Link(struct, link.transformation)] })

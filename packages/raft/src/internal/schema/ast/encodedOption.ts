@@ -33,7 +33,8 @@ const withoutNullish = (ast: AST): AST => {
 
 /** With `Schema.decodeTo`, the `Option` may have other fields or checks than its encoded side. */
 const areAlike = (one: AST, other: AST): boolean => {
-  const [parts, others] = [partsOf(one), partsOf(other)]
+  const parts = partsOf(one)
+  const others = partsOf(other)
   return one._tag === other._tag && one.checks === other.checks && parts.length === others.length &&
     parts.every((part, index) => part === others[index])
 }
@@ -41,7 +42,8 @@ const areAlike = (one: AST, other: AST): boolean => {
 /** Returns the schema of the value in a `Some`; undefined for any other schema. */
 export const someOf = (ast: AST): AST | undefined => {
   if (!isEncodedOption(ast)) return undefined
-  const [[link, next], [type]] = [ast.encoding ?? [], partsOf(ast)]
+  const [link, next] = ast.encoding ?? []
+  const [type] = partsOf(ast)
   if (link === undefined || next !== undefined || type === undefined) return undefined
   const value = withoutNullish(link.to)
   return !isEncodedOption(value) && areAlike(SchemaAST.toType(value), type) && onlyWraps(link) ? value : undefined

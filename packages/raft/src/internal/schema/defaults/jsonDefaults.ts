@@ -10,7 +10,8 @@ type Fields = ReadonlyArray<SchemaAST.PropertySignature>
 
 /** The fields of a struct or class, under their names in JSON, which `Schema.encodeKeys` may have changed. */
 const fieldsOf = (ast: SchemaAST.AST): Fields => {
-  const [struct, encoded] = [classFieldsOf(ast) ?? ast, SchemaAST.toEncoded(ast)]
+  const struct = classFieldsOf(ast) ?? ast
+  const encoded = SchemaAST.toEncoded(ast)
   if (struct._tag !== "Objects" || encoded._tag !== "Objects") return []
   return struct.propertySignatures.flatMap((field, index) => {
     if (encoded.propertySignatures.some(({ name }) => name === field.name)) return [field]

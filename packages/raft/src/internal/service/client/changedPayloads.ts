@@ -27,7 +27,8 @@ const comparableOf = (value: unknown): unknown => {
 
 /** Returns the path of the first value that differs. Skips bytes, and objects that are not plain data. */
 const findChange = (before: unknown, after: unknown, path: string): string | undefined => {
-  const [sent, received] = [comparableOf(before), comparableOf(after)]
+  const sent = comparableOf(before)
+  const received = comparableOf(after)
   if (sent === undefined || sent === received || Object.is(sent, received)) return undefined
   if (!isObject(sent) || !isObject(received)) return path
   if (!isPlainValue(sent) || ArrayBuffer.isView(sent)) return undefined
@@ -54,7 +55,8 @@ export const withChangeWarning = (name: string, schema: Schema.Codec<unknown, un
       return undefined
     }
   }
-  let [calls, hasWarned] = [0, false]
+  let calls = 0
+  let hasWarned = false
   return (payload = {}) =>
     Effect.suspend(() => {
       const path = !hasWarned && (++calls < sampling || calls % sampling === 0) ? changeIn(payload) : undefined

@@ -58,7 +58,8 @@ export const make = <Options>(
     client[tag] = PayloadDefaults.forCommand(label, schema, withChangeWarning(label, schema, send))
   }
   for (const [tag, query] of Object.entries(queries)) {
-    const [call, complete] = [callOf(tag), queryCompletion(query)]
+    const call = callOf(tag)
+    const complete = queryCompletion(query)
     const send: Operate<Options> = (payload = {}, options) =>
       CallSpans.during(call, () => Effect.flatMapEager(node.read({ tag: prefix + tag, payload }, options), complete))
     client[tag] = PayloadDefaults.forQuery(`${described.id}.${tag}`, query.payload, send)
@@ -101,7 +102,8 @@ const commandOf =
 export const changeOf =
   (service: Described, codecs: Codecs, tagOf: (name: string) => string | undefined, isDated = false) =>
   (event: Event): Change | undefined => {
-    const [{ at }, { id }] = [event, service]
+    const { at } = event
+    const { id } = service
     const offset = isDated && kindIn(event.agreed ?? [], id) !== "cluster" ? event.date : undefined
     if (event._tag === "Due") {
       const { now, services = [id] } = event.due

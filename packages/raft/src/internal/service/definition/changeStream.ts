@@ -47,7 +47,8 @@ export const read = (source: Source, after: Cursor | undefined): Page => {
 /** Waits for changes of the service after a position. */
 export const next = (source: Source, after: Cursor | undefined): Effect.Effect<Page, Fatal> =>
   Effect.suspend(() => {
-    const [{ feed }, page] = [source, read(source, after)]
+    const { feed } = source
+    const page = read(source, after)
     if (page.changes.length > 0) return Effect.succeed(page)
     return feed.stopped ?? Effect.flatMap(feed.changed(feed.version), () => next(source, page.at))
   })

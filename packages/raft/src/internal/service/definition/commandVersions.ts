@@ -77,8 +77,10 @@ const conversionsOf = (
   version: number
 ): Pick<Operation, "downgrade" | "upgrade"> => {
   if (current === previous) return { downgrade: { version, convert: (json) => json } }
-  const [encode, encodePrevious] = [PayloadEncoder.make(current).encode, PayloadEncoder.make(previous).encode]
-  const [decode, decodePrevious] = [StrictDecoder.decoder(current), StrictDecoder.decoder(previous)]
+  const encode = PayloadEncoder.make(current).encode
+  const encodePrevious = PayloadEncoder.make(previous).encode
+  const decode = StrictDecoder.decoder(current)
+  const decodePrevious = StrictDecoder.decoder(previous)
   return {
     downgrade: { version, convert: (json) => encodePrevious(decode(json)) },
     upgrade: (json) => {

@@ -139,11 +139,9 @@ const misorderedCommand = ({ first, others }: HostedServices, text: string): Uns
     Object.keys(described.commands).find((tag) => text.startsWith(`[${JSON.stringify(tag)},`))
   const owners = others.filter((service) => tagIn(service) !== undefined)
   if (owners[0] === undefined || tagIn(first) !== undefined) return undefined
-  const [tag, id, owner] = [
-    tagIn(owners[0]),
-    first.described.id,
-    owners.map((service) => service.described.id).join(" or ")
-  ]
+  const tag = tagIn(owners[0])
+  const id = first.described.id
+  const owner = owners.map((service) => service.described.id).join(" or ")
   return new Unsupported(
     `${tag} was logged for the first typed service, but is a command of ${owner}. ` +
       `Move the original first typed service back before ${id} in Replicated.node. ` +

@@ -212,7 +212,8 @@ const encodeCommand = (command: Command | undefined, tag: string, payload: unkno
 }
 
 const commandOf = (tag: string, name: string, payload: Schema.Codec<unknown, unknown>): Command => {
-  const [encode, decode] = [PayloadEncoder.make(payload).encode, StrictDecoder.decoder(payload)]
+  const encode = PayloadEncoder.make(payload).encode
+  const decode = StrictDecoder.decoder(payload)
   return {
     tag,
     fast: FastCommandCodec.make(headOf(tag), payload),

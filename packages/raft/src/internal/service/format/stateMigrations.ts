@@ -202,7 +202,9 @@ export const make = (service: Service, earlier: ReadonlyArray<Migration>, initia
 
 /** Decodes chunks as they are encoded, and yields an empty chunk after each unit of work. */
 export function* roundTrip<S>(chunks: Iterable<Uint8Array>, read: StateCodec<S>["read"]): Generator<Uint8Array, S> {
-  const [input, source, pause] = [chunks[Symbol.iterator](), new JsonScanner(), new Uint8Array(0)]
+  const input = chunks[Symbol.iterator]()
+  const source = new JsonScanner()
+  const pause = new Uint8Array(0)
   const reading = read(source)
   for (let step = reading.next();; step = reading.next()) {
     if (step.done === true) return step.value

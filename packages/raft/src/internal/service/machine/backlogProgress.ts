@@ -43,7 +43,8 @@ const search = (state: unknown, next: unknown): boolean => {
   const pairs: Array<readonly [unknown, unknown]> = [[state, next]]
   for (const [before, after] of pairs) {
     if (before === after || !Predicate.isObjectOrArray(before) || !Predicate.isObjectOrArray(after)) continue
-    const [size, newSize] = [countChildren(before), countChildren(after)]
+    const size = countChildren(before)
+    const newSize = countChildren(after)
     if (newSize < size || hasNextHead(before, after)) return true
     if (newSize > size || pairs.length + size > maxValues) continue
     pairs.push(...Iterable.take(Iterable.zip(childrenOf(before), childrenOf(after)), size))

@@ -271,7 +271,8 @@ class Machine {
 
   /** Captures the current state. The stream encodes it lazily, and yields to other fibers after each chunk. */
   snapshot(meter?: WorkMeter): Stream.Stream<Uint8Array> {
-    const [{ snapshots }, states] = [this, this.capture()]
+    const { snapshots } = this
+    const states = this.capture()
     const encode = (conversion: Conversion) => {
       const chunks = snapshots.encode(states, conversion)
       return Stream.tap(
@@ -319,7 +320,8 @@ class Machine {
 
   /** Selects how new states are checked, from the capabilities that the cluster has enabled; see `stateRule.ts`. */
   agree(agreed: ReadonlyArray<string>): Effect.Effect<void> {
-    const [rule, isRestored] = [ruleFor(agreed), this.restoredRevision === this.revision]
+    const rule = ruleFor(agreed)
+    const isRestored = this.restoredRevision === this.revision
     this.agreed = agreed
     this.rules = this.rulesFor(this.rules.rule, agreed)
     this.restoredRevision = undefined

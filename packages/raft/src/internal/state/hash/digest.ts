@@ -171,7 +171,8 @@ const valuesFrom = (
 export const unordered = (values: Iterable<unknown>, visit: Visit, digest: Digest): Rest => {
   const { high, low } = digest
   const iterator = values[Symbol.iterator]()
-  let [lows, highs] = [0, 0]
+  let lows = 0
+  let highs = 0
   const endValue = (): undefined => {
     digest.endList(1)
     lows = lows + digest.low | 0

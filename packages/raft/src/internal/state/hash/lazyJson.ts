@@ -55,7 +55,8 @@ const byParts = (ast: AST): Split | undefined => {
     case "Struct":
       return ofStruct(shape)
     case "Class": {
-      const [codec, encode] = [classCodecOf(ast), encoder(shape.struct)]
+      const codec = classCodecOf(ast)
+      const encode = encoder(shape.struct)
       return codec && ((value) => encode(codec.encode(value)))
     }
     case "Record": {
@@ -93,7 +94,8 @@ const ofElements = (encode: Encode): Split => (value) => isCollection(value) ? n
 const ofCollection = ({ key, value }: Of<"Collection">): Split | undefined => {
   // Effect's encoder rebuilds a collection from the encoded keys, which may have another order.
   if (someLinked(key, ({ encoding }) => encoding !== undefined)) return undefined
-  const [encodeKey, encode] = [wholeEncoder(key), value && encoder(value)]
+  const encodeKey = wholeEncoder(key)
+  const encode = value && encoder(value)
   return ofElements(encode ? (entry) => [encodeKey(Object(entry)[0]), encode(Object(entry)[1])] : encodeKey)
 }
 

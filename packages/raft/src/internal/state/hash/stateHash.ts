@@ -89,7 +89,8 @@ const visitorOf = (ast: SchemaAST.AST): Visit => {
       return (value, digest) => fields(value, Object.keys(value), () => visit, digest)
     }
     case "Array": {
-      const [elements, rest] = [shape.elements.map(visitorOf), shape.rest === undefined ? any : visitorOf(shape.rest)]
+      const elements = shape.elements.map(visitorOf)
+      const rest = shape.rest === undefined ? any : visitorOf(shape.rest)
       return ofIterable((index) => elements[index] ?? rest)
     }
     case "Collection":
@@ -120,7 +121,8 @@ const ofIterable = (visitAt: (index: number) => Visit): Visit => (value, digest)
   isCollection(value) ? ordered(value, visitAt, digest) : any(value, digest)
 
 const ofCollection = (shape: Of<"Collection">): Visit => {
-  const [key, value] = [visitorOf(shape.key), shape.value && visitorOf(shape.value)]
+  const key = visitorOf(shape.key)
+  const value = shape.value && visitorOf(shape.value)
   const visit = value === undefined ? key : ofIterable((index) => index === 0 ? key : value)
   const inOrder = ofIterable(() => visit)
   return (collection, digest) =>
@@ -153,7 +155,8 @@ const jsonEncoderOf = (ast: SchemaAST.AST): (value: unknown) => unknown =>
 
 /** Hashes an opaque value, such as a `Duration`, by its encoding if possible. */
 const ofOpaque = (ast: SchemaAST.AST): Visit => {
-  const [input, schema] = [inputOf(ast), Schema.make<Schema.Codec<unknown, unknown>>(ast)]
+  const input = inputOf(ast)
+  const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
   if (input === "live") return any
   const encode = input === "json"
     ? jsonEncoderOf(ast)

@@ -27,7 +27,8 @@ export type Check = (before: unknown, after: unknown, onInvalid: (reason: string
 /** Creates the rule for a schema. */
 export const rule = (ast: SchemaAST.AST): Accept => {
   let lostField: string | undefined
-  const [check, strip] = [make(ast), StripUnknownFields.make(ast, (lost) => void (lostField = lost))]
+  const check = make(ast)
+  const strip = StripUnknownFields.make(ast, (lost) => void (lostField = lost))
   return (before, after, findings) => {
     let hasUnknownField = false
     const error = check(before, after, (reason) => {
@@ -117,7 +118,8 @@ const ofStruct = ({ fields: propertySignatures }: Of<"Struct">): Check => {
     KnownFields.make(new SchemaAST.Objects(known, []))
   )
   const fields = propertySignatures.filter((each) => !isSimple(each)).map((signature): Field => {
-    const [name, isOptional] = [String(signature.name), SchemaAST.isOptional(signature.type)]
+    const name = String(signature.name)
+    const isOptional = SchemaAST.isOptional(signature.type)
     if (canGrow(signature.type)) {
       const check = make(signature.type)
       return { name, isOptional, check: (...values) => within(name, check(...values)) }
@@ -127,7 +129,8 @@ const ofStruct = ({ fields: propertySignatures }: Of<"Struct">): Check => {
   })
   return (before, after, onInvalid) => {
     if (!isObject(after)) return "is not a struct"
-    const [old, value] = [Object(before), Object(after)]
+    const old = Object(before)
+    const value = Object(after)
     return firstOf(fields, ({ check, isOptional, name }) => {
       if (!Object.hasOwn(value, name)) return isOptional ? undefined : `${name}: is missing`
       return value[name] === old[name] ? undefined : check(old[name], value[name], onInvalid)
@@ -140,7 +143,8 @@ const ofRecord = ({ key, value }: Of<"Record">): Check => {
   const check = make(value)
   return (before, after, onInvalid) => {
     if (!isObject(after)) return "is not a record"
-    const [old, record] = [Object(before), Object(after)]
+    const old = Object(before)
+    const record = Object(after)
     return firstOf(Object.keys(record), (name) => {
       if (record[name] === old[name]) return undefined
       return within(name, testName?.(name, onInvalid) ?? check(old[name], record[name], onInvalid))

@@ -78,7 +78,8 @@ const ofObject = ({ indexSignatures, propertySignatures }: SchemaAST.Objects, ma
   const fields = new Map<PropertyKey, Strip>(propertySignatures.map(({ name, type }) => [name, make(type)]))
   const [others] = indexSignatures.map(({ type }) => make(type))
   return (before, after) => {
-    const [old, value] = [Object(before), Object(after)]
+    const old = Object(before)
+    const value = Object(after)
     return Object.fromEntries(
       Object.keys(value).flatMap((name) => {
         const strip = fields.get(name) ?? others

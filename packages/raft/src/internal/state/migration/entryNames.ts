@@ -24,7 +24,8 @@ const sorted = (names: ReadonlyArray<string>): string => JSON.stringify(names.to
 
 /** Explains why the listed entries would repeat or skip a step for a state that has been through the stored ones. */
 export const findChange = (stored: ReadonlyArray<string>, listed: ReadonlyArray<string>): string | undefined => {
-  const [done, pending] = [listed.slice(0, stored.length), listed.slice(stored.length)]
+  const done = listed.slice(0, stored.length)
+  const pending = listed.slice(stored.length)
   // A member that has once run the same entries in a wrong order must accept the corrected list.
   if (sorted(stored) === sorted(done)) return undefined
   // Steps may replace a `migrateFrom`, and that deploy may be rolled back. But they must not then run again.

@@ -77,7 +77,8 @@ const splitOf = (ast: AST): Split | undefined => {
       return shape.hasEncodedTag || shape.hasBigIntTag || hasVoidMember(ast) ? undefined : ofUnion(shape)
     case "Opaque": {
       if (mayDropParts(ast)) return undefined
-      const [some, present] = [presentSomeOf(ast), presentOf(ast)]
+      const some = presentSomeOf(ast)
+      const present = presentOf(ast)
       return some === undefined ? present && splitOf(present) : ofSome(some)
     }
   }

@@ -42,7 +42,8 @@ function* inside(start: Place, at: Path.Path, replaced: ReadonlySet<string>): It
   const queue: Array<readonly [Path.Path, Place]> = [[at, start]]
   for (const [outer, place] of queue) {
     for (const segment of StoredShape.segmentsAt(place, false)) {
-      const [path, inner] = [[...outer, segment], StoredShape.next(place, segment)]
+      const path = [...outer, segment]
+      const inner = StoredShape.next(place, segment)
       if (inner === undefined || replaced.has(withoutVariants(path))) continue
       yield [path, inner]
       const structs = inner.structs.filter((struct) => !seen.has(struct))
@@ -63,7 +64,8 @@ const findMiss = (
   const target = StoredShape.find(root, parent)
   if (target === undefined) return undefined
   for (let length = 0; length <= parent.length; length++) {
-    const [prefix, rest] = [parent.slice(0, length), parent.slice(length)]
+    const prefix = parent.slice(0, length)
+    const rest = parent.slice(length)
     const place = StoredShape.find(root, prefix) ?? root
     const repeats = (other: Place) => {
       const end = StoredShape.find(alike(other, place), rest)

@@ -8,7 +8,8 @@ import type { Codec } from "./step.ts"
 type AST = SchemaAST.AST
 
 /** Bounds the work for a recursive or a very wide schema. */
-const [maxDepth, maxParts] = [8, 2000]
+const maxDepth = 8
+const maxParts = 2000
 
 const uuid = "123e4567-e89b-42d3-a456-426614174000"
 

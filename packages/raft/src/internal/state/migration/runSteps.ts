@@ -150,7 +150,8 @@ function* changeOf(step: FieldStep, state: unknown, context: Context): Reading<(
     }
   }
   const inputs = yield* readTopLevel(step.state, isStruct(state) ? state : {}, context)
-  const [read, codec] = [StepInputs.rowReader(step.row, name), PartCodec.make(resultSchemaOf(step).ast, "checked")]
+  const read = StepInputs.rowReader(step.row, name)
+  const codec = PartCodec.make(resultSchemaOf(step).ast, "checked")
   // The copy keeps a later step from editing a value that several rows share.
   return (row) => copyField(name, Json.parse(write(codec.encode(resultOf(step, read(row), inputs)))), row)
 }

@@ -56,7 +56,8 @@ const readerOf = (struct: SchemaAST.Objects, replaced?: string): (row: Row) => u
 /** Returns a function that decodes the fields of one row in one step. */
 export const rowReader = (fields: Fields, replaced: string): (row: Row) => unknown => {
   const [own, others] = split(fields, replaced)
-  const [readOwn, readOthers] = [readerOf(own, replaced), readerOf(others)]
+  const readOwn = readerOf(own, replaced)
+  const readOthers = readerOf(others)
   return Object.hasOwn(fields, replaced) ? (row) => Object.assign({}, readOthers(row), readOwn(row)) : readOthers
 }
 
@@ -79,7 +80,8 @@ const readLarge = (ast: SchemaAST.AST, json: unknown, replaced?: string): Readin
 }
 
 function* readStruct({ propertySignatures }: SchemaAST.Objects, json: Row, replaced?: string): Reading<unknown> {
-  const [large, small] = [{}, new Array<SchemaAST.PropertySignature>()]
+  const large = {}
+  const small = new Array<SchemaAST.PropertySignature>()
   for (const field of propertySignatures) {
     const reading = readLarge(field.type, json[String(field.name)], replaced)
     if (reading === undefined) small.push(field)

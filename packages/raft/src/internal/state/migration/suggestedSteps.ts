@@ -66,7 +66,8 @@ const stepOf = (mismatch: Mismatch): string => {
       return `Migration.rename(${path}, ${JSON.stringify(mismatch.to)})`
     case "Missing": {
       // The field may have been optional, so the step keeps the values of other rows.
-      const [schema, example] = [schemaOf(mismatch.type), mismatch.mayBeRenamed ? undefined : exampleOf(mismatch.type)]
+      const schema = schemaOf(mismatch.type)
+      const example = mismatch.mayBeRenamed ? undefined : exampleOf(mismatch.type)
       return set(schema, `Schema.optional(${schema})`, `${field} ?? ${JSON.stringify(example) ?? blank}`)
     }
     case "Retyped": {

@@ -145,7 +145,8 @@ const ofUnion = ({ indexOf, members }: Of<"Union">): Reduce | undefined => {
   if (all.every((reduce) => reduce === undefined)) return undefined
   const carry = carrier(members)
   return (before, after) => {
-    const [from, to] = [indexOf(before), indexOf(after)]
+    const from = indexOf(before)
+    const to = indexOf(after)
     return all[to]?.(from === to ? before : carry(before, from, to), after)
   }
 }

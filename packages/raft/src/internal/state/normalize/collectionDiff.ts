@@ -119,7 +119,8 @@ export const hashTrees: Assumption = {
     // These hashes produce every kind of node: one with all slots, one with a bitmap, and one for equal hashes.
     const keys = [0, 32, ...Array(18).keys()].map((hash, id) => ({ id, [Hash.symbol]: () => hash }))
     const map = storedKeyMap(HashSet.fromIterable(keys))
-    const [next, set] = [HashMap.set(map, keys[1], "new"), withKeyMap(map)]
+    const next = HashMap.set(map, keys[1], "new")
+    const set = withKeyMap(map)
     return byTrees(undefined, map).length === keys.length && HashSet.size(set) === keys.length &&
       byTrees(map, next).some(({ key, value }) => key === keys[1] && value === "new")
   }

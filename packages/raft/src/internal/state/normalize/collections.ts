@@ -104,7 +104,8 @@ const isLossyPart = (ast: SchemaAST.AST): boolean =>
 
 /** Replaces a key only if normalization changes its content, because that doubles the cost of an insertion. */
 const ofSortedMap = (acceptKey: Accept, accept: Accept, shape: Of<"Collection">) => {
-  const [{ indexes }, hasLossyKeys] = [shape, some(shape.key, isLossyPart)]
+  const { indexes } = shape
+  const hasLossyKeys = some(shape.key, isLossyPart)
   const validMaps = shape.value && new ValidMaps(shape.key, shape.value)
   return (before: unknown, after: AnySortedMap, findings: Findings) => {
     let kept: AnySortedMap = indexes === undefined ? new SortedMap(after.root, after) : Table.of(after, indexes)

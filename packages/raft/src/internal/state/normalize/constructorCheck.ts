@@ -67,7 +67,8 @@ const hasInitializer = (type: unknown, struct: SchemaAST.Objects): boolean => {
 const findReplaced = (struct: SchemaAST.Objects, fields: object, instance: object): string | undefined => {
   for (const { name, type } of struct.propertySignatures) {
     // `Reflect.get` is slower.
-    const [passed, stored]: ReadonlyArray<unknown> = [Object(fields)[name], Object(instance)[name]]
+    const passed: unknown = Object(fields)[name]
+    const stored: unknown = Object(instance)[name]
     if (Object.is(passed, stored) || !(Object.hasOwn(fields, name) || Object.hasOwn(instance, name))) continue
     const change = findDataChange(type, passed, stored, String(name))
     if (change !== undefined) return change
@@ -80,7 +81,8 @@ const findReplaced = (struct: SchemaAST.Objects, fields: object, instance: objec
  * compares the new instance with the recorded text.
  */
 const tracker = (ast: SchemaAST.AST, struct: SchemaAST.Objects) => {
-  const [{ read, write }, findUnstable] = [FixedPoint.textCodec(struct), FixedPoint.make(ast)]
+  const { read, write } = FixedPoint.textCodec(struct)
+  const findUnstable = FixedPoint.make(ast)
   const findChange = (before: string, fields: object, instance: object) => {
     const after = write(Object.fromEntries(Reflect.ownKeys(fields).map((name) => [name, Reflect.get(instance, name)])))
     return before === after ? undefined : findDataChange(struct, read(before), read(after)) ?? findUnstable(instance)

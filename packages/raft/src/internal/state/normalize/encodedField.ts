@@ -24,7 +24,8 @@ const isCollectionOfTables = (ast: SchemaAST.AST): boolean =>
   partsOf(ast).some((part) => some(part, (each) => kindOf(each) === "SortedMap"))
 
 export const make = (signature: SchemaAST.PropertySignature): AcceptField => {
-  const [name, { type }] = [String(signature.name), signature]
+  const name = String(signature.name)
+  const { type } = signature
   const roundTrip = OrdinaryCopy.make(new SchemaAST.Objects([signature], []))
   const reducible = ChangedRows.make(type)
   const reduce = reducible && !mayDropParts(type) ? reducible : undefined
@@ -36,7 +37,8 @@ export const make = (signature: SchemaAST.PropertySignature): AcceptField => {
     return restored
   }
   if (reduce === undefined) return acceptWhole
-  const [passesChecks, valid] = [CompiledParsers.guard(Schema.make(type)), new WeakSet<object>()]
+  const passesChecks = CompiledParsers.guard(Schema.make(type))
+  const valid = new WeakSet<object>()
   /** Under `RejectInvalidStates`, an invalid stored row fails each command that changes the field and keeps the row. */
   const canSkip = (stored: unknown, { isStrict }: Findings): boolean =>
     isStrict !== true || (isObject(stored) && valid.has(stored)) || passesChecks(stored)

@@ -21,7 +21,8 @@ export interface Field {
 type Loop = (before: Fields, after: Fields, findings: Findings) => Fields
 
 const sourceOf = ({ accept, name }: Field, index: number): string => {
-  const [key, general] = [JSON.stringify(name), `normalize${index}(before, after, kept, findings)`]
+  const key = JSON.stringify(name)
+  const general = `normalize${index}(before, after, kept, findings)`
   return accept === undefined || name in Object.prototype ? general : `
     if ((value = after[${key}]) === undefined) ${general}
     else kept[${key}] = Object.is(old = before[${key}], value) ? value : accept${index}(old, value, findings)`

@@ -22,7 +22,9 @@ export const textCodec = (ast: SchemaAST.AST, stripsCaches = isCacheSensitive(as
 
 /** Creates the check, which returns the reason for a failure. `source` is the text that `stored` was decoded from. */
 export const make = (ast: SchemaAST.AST): (stored: unknown, source?: string) => string | undefined => {
-  const [{ read, write }, verbatim, hash] = [textCodec(ast), textCodec(ast, false), StateHash.make(ast)]
+  const { read, write } = textCodec(ast)
+  const verbatim = textCodec(ast, false)
+  const hash = StateHash.make(ast)
   const hashOf = (value: unknown) => String([...hash(value)].at(-1))
   return (stored, source) => {
     // Try without stripping caches first. The value was just decoded, so no query has filled its caches.

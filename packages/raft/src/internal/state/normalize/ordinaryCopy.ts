@@ -54,6 +54,7 @@ export const copierOf = (ast: SchemaAST.AST): Converter.Convert | undefined => {
 
 /** Has the same results as `RoundTripCheck.make`. */
 export const make = (ast: SchemaAST.AST): Accept => {
-  const [copy, roundTrip] = [copierOf(ast), RoundTripCheck.make(ast)]
+  const copy = copierOf(ast)
+  const roundTrip = RoundTripCheck.make(ast)
   return copy === undefined ? roundTrip : (before, after, findings) => copy(after) ?? roundTrip(before, after, findings)
 }

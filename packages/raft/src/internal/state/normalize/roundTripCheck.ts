@@ -50,8 +50,10 @@ export const make = (ast: SchemaAST.AST): Accept => {
   const typed = CompiledParsers.decoder(Schema.toType(schema))
   const validate: CompiledParsers.Parse = (value) => typed(value, { onExcessProperty: "error" })
   const withoutExcess = UncheckedCodec.retainingKeys(schema, typed)
-  const [needsDepthCheck, needsKeyCheck] = [isUnbounded(ast), hasCheckedKeys(ast)]
-  const [hasEmptyStruct, hasNumericRecord] = [some(ast, isEmptyStruct), hasNumericKeys(ast)]
+  const needsDepthCheck = isUnbounded(ast)
+  const needsKeyCheck = hasCheckedKeys(ast)
+  const hasEmptyStruct = some(ast, isEmptyStruct)
+  const hasNumericRecord = hasNumericKeys(ast)
   const byEquality = (value: unknown): RoundTrip => {
     const declared = withoutExcess(value)
     const json = StrictJson.write(codec.encode(value))
@@ -62,7 +64,8 @@ export const make = (ast: SchemaAST.AST): Accept => {
   }
   const convert = needsDeclaredData(schema) ? byDeclaredData(schema, codec, byEquality) : byEquality
   const findUnstable = mayRunUserCode(ast) ? FixedPoint.make(ast) : undefined
-  const [mayLose, mayShadow] = [mayLoseContent(ast), hasAmbiguousUnion(ast)]
+  const mayLose = mayLoseContent(ast)
+  const mayShadow = hasAmbiguousUnion(ast)
   const roundTrip = (value: unknown, findings: Findings): unknown => {
     if (needsDepthCheck && (findings.isTooDeep ?? exceedsDepth)(value)) throw new Rejection(tooDeep)
     if (hasEmptyStruct && exceedsDepth(value)) rejectLoss(findings, "depth", tooDeep)
@@ -171,7 +174,8 @@ export const findChange = (value: unknown, restored: unknown, path: string): str
       if (found !== undefined) return found
     }
   }
-  const [before, after] = [show(value), show(restored)]
+  const before = show(value)
+  const after = show(restored)
   const change = before === after ? "with other content" : `as ${after}`
   return `${path === "" ? "" : `${path}: `}${before} would be restored ${change}`
 }

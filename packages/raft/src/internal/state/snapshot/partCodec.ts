@@ -134,7 +134,8 @@ const byParts = (ast: AST, direction: Direction): Convert => {
     case "Option":
       return ofOption(shape, direction)
     case "Class": {
-      const [codec, convert] = [classCodecOf(ast), byParts(shape.struct, direction)]
+      const codec = classCodecOf(ast)
+      const convert = byParts(shape.struct, direction)
       if (codec === undefined) return whole(ast, direction)
       return direction === "encode"
         ? (value) => convert(withErrorFields(codec.encode(value)))
@@ -142,7 +143,8 @@ const byParts = (ast: AST, direction: Direction): Convert => {
     }
     case "Union": {
       if (shape.hasBigIntTag) return whole(ast, direction)
-      const [members, scalar] = [shape.members.map((member) => byParts(member, direction)), whole(ast, direction)]
+      const members = shape.members.map((member) => byParts(member, direction))
+      const scalar = whole(ast, direction)
       return (input) => (members[shape.indexOf(input)] ?? scalar)(input)
     }
     case "Opaque":
@@ -170,7 +172,8 @@ const ofStruct = ({ fields }: Of<"Struct">, direction: Direction): Convert => {
 type Field = (struct: ReadonlyMap<string, unknown>) => ReadonlyArray<readonly [string, unknown]>
 
 const ofField = (field: SchemaAST.PropertySignature, direction: Direction): Field => {
-  const [name, type] = [String(field.name), field.type]
+  const name = String(field.name)
+  const type = field.type
   if (type.encoding !== undefined && shapeOf(type)._tag === "Opaque") {
     // Convert a struct with only this field, because a transformation may add or omit the field's key.
     const convert = whole(new SchemaAST.Objects([field], []), direction)
@@ -201,7 +204,8 @@ const ofCollection = ({ indexes, key, kind, value }: Of<"Collection">, direction
 
 /** Effect's codec converts the `Option` itself, and passes its value through. */
 const ofOption = (shape: Of<"Option">, direction: Direction): Convert => {
-  const [outer, convert] = [whole(Schema.Option(Schema.Any).ast, direction), byParts(shape.value, direction)]
+  const outer = whole(Schema.Option(Schema.Any).ast, direction)
+  const convert = byParts(shape.value, direction)
   const map: Convert = (option) => Option.isOption(option) ? Option.map(option, convert) : mismatch()
   return direction === "encode" ? (value) => outer(map(value)) : (json) => map(outer(json))
 }

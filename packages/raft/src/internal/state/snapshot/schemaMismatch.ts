@@ -104,12 +104,14 @@ function* inValues(ast: AST, values: Values, path: Path): Iterable<Mismatch> {
   const forms = formsOf(ast)
   const [array, ...otherArrays] = forms.filter((form) => form._tag === "Arrays")
   if (array !== undefined && otherArrays.length === 0) yield* inArrays(array, values.filter(Array.isArray), path)
-  const [structs, rows] = [forms.filter((form) => form._tag === "Objects"), values.filter(Predicate.isObject)]
+  const structs = forms.filter((form) => form._tag === "Objects")
+  const rows = values.filter(Predicate.isObject)
   const tag = tagOf(structs)
   for (const [index, struct] of structs.entries()) {
     if (structs.length === 1) yield* inRows(struct, rows, path)
     else if (tag !== undefined) {
-      const [name, value] = [String(tag.name), tag.tags[index]]
+      const name = String(tag.name)
+      const value = tag.tags[index]
       yield* inRows(struct, rows.filter((row) => row[name] === value), variantAt(path, name, value))
     }
   }
@@ -144,7 +146,8 @@ function* inRows(struct: SchemaAST.Objects, rows: ReadonlyArray<Row>, path: Path
   const [from, to] = unknown.length === 1 && targets.length === 1 ? [...unknown, ...targets] : []
   if (from !== undefined && to !== undefined) yield { _tag: "Renamed", path: fieldAt(path, from), to }
   for (const [name, type] of fields) {
-    const [source, at] = [name === to ? from ?? name : name, fieldAt(path, name)]
+    const source = name === to ? from ?? name : name
+    const at = fieldAt(path, name)
     const values = columnOf(rows, source)
     const present = values.filter((json) => json !== null)
     const isAbsent = isRequired(type) && rows.some((row) => !Object.hasOwn(row, source))

@@ -37,7 +37,8 @@ const sameBoth: Rule = (file, record) => sameTime(file, record) && sameText(file
  * Gives each record to at most one file. The time identifies an edited file, and the text one whose time was edited.
  */
 const match = (files: ReadonlyArray<MigrationFile>, records: ReadonlyArray<Applied>) => {
-  const [recordOf, free] = [new Map<MigrationFile, Applied>(), [...records]]
+  const recordOf = new Map<MigrationFile, Applied>()
+  const free = [...records]
   const isOrphan = (record: Applied) => !files.some((file) => sameTime(file, record))
   const wasRetimed: Rule = (file, record) => sameText(file, record) && isOrphan(record)
   for (const rule of [sameBoth, sameTime, wasRetimed]) {
@@ -64,7 +65,8 @@ export const plan = (
   const verdictOf = (file: MigrationFile, at: number): Verdict | undefined => {
     if (file.time > newest) return !recordOf.has(file) ? "new" : orphans.length > 0 ? "ambiguous" : "covered"
     if (recordOf.has(file)) return undefined
-    const [previous, later] = [recordsOf(files.slice(0, at)).at(-1), recordsOf(files.slice(at))]
+    const previous = recordsOf(files.slice(0, at)).at(-1)
+    const later = recordsOf(files.slice(at))
     const isSquashed = orphans.some(({ time }) =>
       time > (previous?.time ?? -Infinity) && time < (later[0]?.time ?? Infinity)
     )

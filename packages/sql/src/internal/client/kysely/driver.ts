@@ -109,7 +109,8 @@ class Connection implements DatabaseConnection {
   /** Only a migrator without a transaction needs the lock, so the first statement outside a transaction takes it. */
   async beginMigration(table: string, row: string): Promise<void> {
     if (this.#transactions === "joined") return
-    const [run, scope] = [Effect.runPromiseWith(this.#base), Scope.forkUnsafe(this.#transactions.scope)]
+    const run = Effect.runPromiseWith(this.#base)
+    const scope = Scope.forkUnsafe(this.#transactions.scope)
     const acquired = await run(Effect.cached(Scope.provide(MigrationLock.acquire(table, row), scope)))
     this.#migration = { scope, lock: () => run(Effect.flatMap(acquired, ({ check }) => check)) }
   }

@@ -9,7 +9,8 @@ import { SqlClient } from "effect/sql"
 import * as Errors from "../errors/errors.ts"
 
 /** In milliseconds. */
-const [pollInterval, renewInterval] = [250, 1000] as const
+const pollInterval = 250
+const renewInterval = 1000
 
 const pollsToTakeOver = 120
 
@@ -22,13 +23,14 @@ export const acquire = Effect.fnUntraced(function*(table: string, row: string) {
     sql`UPDATE ${sql.literal(table)} SET is_locked = iif(${condition}, ${value}, is_locked)
       WHERE id = ${row} RETURNING is_locked`.values.pipe(Effect.map((rows) => String(rows[0]?.[0] ?? value)))
   yield* Effect.addFinalizer(() => Effect.ignore(setIf(isOwn, 0)))
-  for (let [last, polls] = ["", 0];; yield* Effect.sleep(pollInterval)) {
+  for (let last = "", polls = 0;; yield* Effect.sleep(pollInterval)) {
     const value = yield* setIf(sql`is_locked IN (0, ${polls < pollsToTakeOver ? 0 : last})`, owner)
     if (value === owner) break
     polls = value === last ? polls + 1 : 0
     last = value
   }
-  let [renewals, isHeld] = [0, true]
+  let renewals = 0
+  let isHeld = true
   yield* Effect.suspend(() => setIf(isOwn, `${owner}${++renewals}`)).pipe(
     Effect.map((value) => isHeld = value.startsWith(owner)),
     Effect.ignore,

@@ -36,7 +36,8 @@ const covers = (later: Write, earlier: Write): boolean =>
   earlier.effect !== "unrepeatable" && earlier.changes.every(({ request }, at) => {
     const change = later.changes[at]
     if (change === undefined) return false
-    const [before, after] = [clausesOf(request), clausesOf(change.request)]
+    const before = clausesOf(request)
+    const after = clausesOf(change.request)
     const isLockedOut = earlier.effect === "intact" && testedColumnsOf(after).length > 0 &&
       [...after.assignments].some(([column, value]) => spell(value) !== spell(before.assignments.get(column)))
     return !isLockedOut && !narrows(before, after)

@@ -18,7 +18,8 @@ class LaterChanges {
     this.kinds.add(kind)
     const { columns, values } = selectorOf(clauses)
     for (const [column, value] of clauses.assignments) {
-      const [from, to] = [clauses.equalities.get(column), spell(value)]
+      const from = clauses.equalities.get(column)
+      const to = spell(value)
       const transitions = from === undefined ? [] : [`to ${to}`, `from ${from} to ${to}`]
       for (const move of [directionOf(column, value), ...transitions]) {
         const rows = this.#moves.get(`${column} ${move}`) ?? new Map<string, Set<string>>()

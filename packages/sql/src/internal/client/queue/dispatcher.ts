@@ -121,7 +121,8 @@ export class Dispatcher {
       this.#doubtfulLock = undefined
       this.#wakeup.closeUnsafe()
       if (this.#workers.size === 0) return yield* this.#wakeup.await
-      const [{ expired, waiting }, now] = [this.#due, yield* Clock.currentTimeMillis]
+      const { expired, waiting } = this.#due
+      const now = yield* Clock.currentTimeMillis
       const kind = expired <= now && isolation.isFree ? "expired" : waiting <= now ? "waiting" : undefined
       this.#isIdle = kind === undefined
       if (kind !== undefined) return yield* Effect.uninterruptible(this.#claim(kind))
@@ -136,7 +137,8 @@ export class Dispatcher {
     const { isolation, queue, shared, table } = this.#options
     // Workers that finish meanwhile join the same claim.
     yield* shared.awaitStart
-    const [lock, now] = [yield* drawTicket, yield* Clock.currentTimeMillis]
+    const lock = yield* drawTicket
+    const now = yield* Clock.currentTimeMillis
     const endTurn = kind === "expired" && this.#workers.size > 0 ? isolation.tryStart() : undefined
     const limit = kind === "waiting" ? Math.min(this.#limit, this.#workers.size) : Number(endTurn !== undefined)
     if (limit === 0) return

@@ -52,12 +52,14 @@ export class DueWatcher {
 
   /** Runs the queries, and requests them when the table changes. */
   watch(sql: SqlClient.SqlClient): Effect.Effect<void> {
-    const [feed, { name }] = [MemberFeed.find(sql), this.#table]
+    const feed = MemberFeed.find(sql)
+    const { name } = this.#table
     const report = (interval: number) => Effect.andThen(this.onChange, pause(interval))
     if (feed === undefined) {
       return Effect.raceFirst(this.run(), Stream.runDrain(sql.reactive([name], report(changeInterval))))
     }
-    const [changed, changedQuietly] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const changed = Latch.makeUnsafe()
+    const changedQuietly = Latch.makeUnsafe()
     const follow = (latch: Latch.Latch, interval: number) =>
       Effect.forever(latch.await.pipe(
         // The notification comes from inside the apply pipeline, which a query must not enter again.

@@ -55,7 +55,8 @@ const cleanupBatch = 500
 const maxInserted = 64
 
 /** The times whose text sorts correctly. */
-export const [minTime, maxTime] = [Date.parse("0000-01-01"), Date.parse("9999-12-31")]
+export const minTime = Date.parse("0000-01-01")
+export const maxTime = Date.parse("9999-12-31")
 
 const textOf = (time: number): string =>
   new Date(Math.max(minTime, Math.min(maxTime, time))).toISOString().replace("T", " ").slice(0, -1)
@@ -142,7 +143,8 @@ export class JobTable {
   /** Stores the rows that Effect's store would, with times in whole seconds. Each statement has a power of two rows. */
   insertions(jobs: ReadonlyArray<NewJob>, now: number): Statements {
     if (jobs.length === 0) return []
-    const [count, time] = [Math.min(maxInserted, 2 ** Math.floor(Math.log2(jobs.length))), textOf(now).slice(0, 19)]
+    const count = Math.min(maxInserted, 2 ** Math.floor(Math.log2(jobs.length)))
+    const time = textOf(now).slice(0, 19)
     const rows = this.#sql.unsafe(
       Array(count).fill("(?, ?, ?)").join(),
       jobs.slice(0, count).flatMap(({ element, id, queue }) => [id, queue, element])
@@ -153,7 +155,8 @@ export class JobTable {
 
   /** The text that stores a JSON array of `[id, queue, element]`. In a transaction, `json_each` needs no trial. */
   insertionOfJson(): string {
-    const [time, source] = [this.#sql.literal("CURRENT_TIMESTAMP"), this.#sql.literal("json_each(?)")]
+    const time = this.#sql.literal("CURRENT_TIMESTAMP")
+    const source = this.#sql.literal("json_each(?)")
     return this.#insert("value ->> 0, value ->> 1, value ->> 2", time, source).compile()[0]
   }
 

@@ -26,14 +26,17 @@ const survivesJson = ({ id, queue }: NewJob): boolean => !/[\p{Cc}\p{Cs}]/u.test
 
 /** Returns the function that offers a job in a transaction. `alone` writes the job with a statement of its own. */
 export const make = (sql: SqlClient.SqlClient, table: JobTable) => {
-  const [text, isUnmodified] = [table.insertionOfJson(), QueueSchema.isUnmodified(sql, table.name)]
+  const text = table.insertionOfJson()
+  const isUnmodified = QueueSchema.isUnmodified(sql, table.name)
   // A nested transaction has its own key, so that no series continues after a rollback.
   const latest = new WeakMap<SqlClient.TransactionConnection.Service, Series>()
   return <E>(key: SqlClient.TransactionConnection.Service, job: NewJob, alone: Effect.Effect<void, E>) =>
     Effect.withFiber<void, E | SqlError.SqlError>((fiber) => {
       const transaction = transactionOf(key[0])
       if (transaction === undefined || fiber.getRef(Statement.CurrentTransformer) !== undefined) return alone
-      const [{ issued }, { element, id, queue }, last] = [transaction, job, latest.get(key)]
+      const { issued } = transaction
+      const { element, id, queue } = job
+      const last = latest.get(key)
       const { length = 0, mayMerge = false } = last?.issued === issued && last.queue === queue ? last : {}
       if (mayMerge && survivesJson(job) && transaction.tryMerge(text, JSON.stringify([id, queue, element]))) {
         return Effect.void

@@ -54,10 +54,12 @@ export const make = ({ shared, sql, store, table, watcher }: Options): Store["of
     const wake = Effect.sync(() => offer.delay === undefined ? watcher.expectJob(offer.name) : watcher.wake(offer.name))
     return checkDelay(offer).pipe(Effect.flatMap(() => store.offer(offer)), Effect.flatMap(() => sql.afterCommit(wake)))
   }
-  const [offerIn, currentTransaction] = [MergedOffers.make(sql, table), Effect.serviceOption(sql.transactionService)]
+  const offerIn = MergedOffers.make(sql, table)
+  const currentTransaction = Effect.serviceOption(sql.transactionService)
   return (offer) =>
     Effect.flatMap(currentTransaction, (transaction) => {
-      const [job, alone] = [ordinaryJobOf(offer), offerAlone(offer)]
+      const job = ordinaryJobOf(offer)
+      const alone = offerAlone(offer)
       if (job === undefined) return alone
       const offered = transaction._tag === "Some" ? offerIn(transaction.value, job, alone) : shared.offer(job, alone)
       return Effect.catchTag(Effect.asVoid(offered), "SqlError", failed)

@@ -13,7 +13,8 @@ const lastKnownMigration = 2
 export const ensure = Effect.fnUntraced(
   function*(tableName: string) {
     const sql = (yield* SqlClient.SqlClient).withoutTransforms()
-    const [history, index] = [`${tableName}_migrations`, `idx_${tableName}_finished`]
+    const history = `${tableName}_migrations`
+    const index = `idx_${tableName}_finished`
     const loader = PersistedQueue.migrationsSql({ tableName })
     const latest = Math.max(...(yield* loader).map(([id]) => id))
     const isKnown = latest === lastKnownMigration

@@ -120,7 +120,8 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   // Background work must not inherit a worker's transaction or stale reads.
   const context = Context.add(Context.omit(sql.transactionService)(yield* Effect.context()), Consistency, {})
   const detached = <A>(work: Effect.Effect<A>) => Effect.setContext(work, context)
-  const [watcher, isolation] = [new DueWatcher(table, pollInterval), yield* Work.currentIsolation]
+  const watcher = new DueWatcher(table, pollInterval)
+  const isolation = yield* Work.currentIsolation
   const watching = yield* RcRef.make({ acquire: Effect.forkScoped(detached(watcher.watch(sql))) })
   const shared = new SharedWrite({ sql, table, context, beforeOffer: watcher.expectJob })
   const release = (job: Job) => Effect.tap(persist(job, table.release(job), patience.release), watcher.onChange)

@@ -18,7 +18,8 @@ export type MakeRequests = (
   enclosing?: Enclosing
 ) => Effect.Effect<ReadonlyArray<Request>, SqlError.SqlError>
 
-const [minInteger, maxInteger] = [-(2n ** 63n), 2n ** 63n - 1n]
+const minInteger = -(2n ** 63n)
+const maxInteger = 2n ** 63n - 1n
 
 /**
  * Converts a parameter as `node:sqlite` does: a number is a real, and a `bigint` or a boolean is an integer. Returns

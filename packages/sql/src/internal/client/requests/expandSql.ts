@@ -36,7 +36,8 @@ const parse = (sql: string, hasParams: boolean): ReadonlyArray<Parsed> | "unchan
   return others.length === 1 && others.every(({ sql }) => /^vacuum\b/i.test(sql)) ? others : all
 }
 
-const [parseWithParams, parseWithoutParams] = [memoize((sql) => parse(sql, true)), memoize((sql) => parse(sql, false))]
+const parseWithParams = memoize((sql) => parse(sql, true))
+const parseWithoutParams = memoize((sql) => parse(sql, false))
 
 /** Whether the SQL may be empty, or contain several statements, a pragma or named parameters. Cheaper than parsing. */
 const mayChange = (sql: string, hasParams: boolean): boolean =>

@@ -15,7 +15,8 @@ export const pendingViolation = "FOREIGN KEY constraint failed: a deferred viola
   "string, at PRAGMA defer_foreign_keys = OFF, or before a write under PRAGMA foreign_keys = OFF. " +
   "Resolve the violation first, or use Sql.withoutForeignKeys"
 
-const [saved, probe] = ["[key check: changes]", "[key check: probe]"]
+const saved = "[key check: changes]"
+const probe = "[key check: probe]"
 
 /** The check's statements. Its tables have no row IDs, so `last_insert_rowid()` keeps its value. */
 const statements = [

@@ -53,7 +53,8 @@ export const withoutTransactions = (
   statements: ReadonlyArray<Parsed>,
   enclosing: Enclosing | undefined
 ): ReadonlyArray<Parsed> => {
-  const [ends, { releases, rolledBack }] = [transactionsOf(statements), nestingOf(statements)]
+  const ends = transactionsOf(statements)
+  const { releases, rolledBack } = nestingOf(statements)
   if (ends.size === 0 && releases.size === 0 && rolledBack.size === 0) return statements
   const pragmas = new KeyPragmas(statements.some(({ sql }) => /foreign_keys/i.test(sql)) ? enclosing?.earlier() : [])
   const inheritsDeferral = pragmas.isDeferred

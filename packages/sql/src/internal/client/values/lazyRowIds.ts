@@ -55,9 +55,11 @@ export class LazyRowIds {
   /** Wraps the result of the transaction's latest step. */
   watch(result: ResultSet): ResultSet {
     const { steps } = this.#transaction
-    const [step, { rows, written }] = [steps.at(-1), result]
+    const step = steps.at(-1)
+    const { rows, written } = result
     if (step === undefined || written === undefined || this.#isOff) return result
-    const [write, due] = [{ offset: steps.length - 1, step, written, isRead: false }, this.#due]
+    const write = { offset: steps.length - 1, step, written, isRead: false }
+    const due = this.#due
     this.#writes.push(write)
     const read = () => {
       write.isRead = true

@@ -78,7 +78,8 @@ export const rejectionOf = ({ steps }: Command): Rejection | undefined => {
 }
 
 /** The comments that identify the assertions in a conflict. */
-const [violationTag, nameTag] = [`/* ${ownTable}: violation */`, `/* ${ownTable}: name */`]
+const violationTag = `/* ${ownTable}: violation */`
+const nameTag = `/* ${ownTable}: name */`
 const dropTag = `/* ${ownTable}: drop */`
 
 const errors = new Map<string, Rejection>([
@@ -160,8 +161,10 @@ class Enforcement {
 
   /** Returns the next statement together with its assertions. */
   guard(step: Step): ReadonlyArray<Step> {
-    const [{ resultDigest, sql }, { applied, intended }] = [step, this.pragmas]
-    const [kind, hasFailed] = [kindOf(sql), isDigestOfError(resultDigest)]
+    const { resultDigest, sql } = step
+    const { applied, intended } = this.pragmas
+    const kind = kindOf(sql)
+    const hasFailed = isDigestOfError(resultDigest)
     if (kind === "read" || kind === "savepoint") return [step]
     if (kind === "schema" && pragmaOf(tokensOf(sql)) !== undefined) {
       return endsDeferral(sql) && !hasFailed ? [...this.#checkViolations(), step] : [step]
@@ -201,7 +204,8 @@ class Enforcement {
 export const withAssertions = (command: Command): Command => {
   const { id, ignoresForeignKeys, isChecked, steps } = command
   if (ignoresForeignKeys || !steps.some(turnsPragmaOff)) return command
-  const [enforcement, { rolledBack }] = [new Enforcement(), nestingOf(steps)]
+  const enforcement = new Enforcement()
+  const { rolledBack } = nestingOf(steps)
   const extended = steps.flatMap((step, at) => {
     // A rollback restores the rows and the pending violations, so the statements that it undoes need no assertion.
     const guarded = rolledBack.has(at) ? [step] : enforcement.guard(step)

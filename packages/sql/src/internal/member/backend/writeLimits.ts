@@ -16,10 +16,12 @@ import type { Command } from "../../statements/protocol/statement.ts"
 type Limits = RaftConfig.Options
 
 /** A write waits while this many writes or bytes are in progress. Waiting takes a fraction of the memory. */
-const [maxRunning, maxRunningBytes] = [1024, 4 * 1024 * 1024] as const
+const maxRunning = 1024
+const maxRunningBytes = 4 * 1024 * 1024
 
 /** The most bytes that the encoding adds to `sizeOf`, for each statement and for each parameter. */
-const [stepOverhead, paramOverhead] = [256, 9] as const
+const stepOverhead = 256
+const paramOverhead = 9
 
 /** The size of a command in the log. It is exact near `limit`, and elsewhere a lower bound that needs no encoding. */
 const sizeNear = (limit: number, command: Command): number => {
@@ -113,7 +115,8 @@ class WriteQueue {
   readonly #rejectWaiting = (error: Conflict | Failure, startedAt: number): Effect.Effect<void> =>
     Effect.map(Monotonic.now, (now) => {
       if (error instanceof Conflict || now - startedAt < this.#limits.requestTimeout / 2) return
-      const [waiting, reason] = [[...this.#waiting.keys()], describeFailure(error)]
+      const waiting = [...this.#waiting.keys()]
+      const reason = describeFailure(error)
       const busy = Effect.fail(new Busy({ kind: "Unavailable", retryAfter: this.#limits.heartbeatInterval, reason }))
       this.#waiting.clear()
       for (const resume of waiting) resume(busy)
@@ -122,7 +125,8 @@ class WriteQueue {
 
 /** Adds the limits to a member's backend. */
 export const withLimits = (backend: Backend, limits: Limits, isReserved: (name: string) => boolean): Backend => {
-  const [{ maxCommandBytes }, queue] = [limits, new WriteQueue(limits)]
+  const { maxCommandBytes } = limits
+  const queue = new WriteQueue(limits)
   const admissionOf = (command: Command, ofLocalTransaction: Admission): Admission => {
     if (!(command instanceof Transaction)) return "limited"
     // The queue may be full of writes that wait for this reservation.
@@ -135,13 +139,15 @@ export const withLimits = (backend: Backend, limits: Limits, isReserved: (name: 
     maxCommandBytes,
     execute: (transaction, request) =>
       Effect.suspend(() => {
-        const [bytes, execute] = [sizeOf(request), () => backend.execute(transaction, request)]
+        const bytes = sizeOf(request)
+        const execute = () => backend.execute(transaction, request)
         // The backend rejects an oversized statement, for which `Busy` would invite a retry.
         return bytes > maxCommandBytes ? execute() : queue.run(admissionOf(transaction, "patient"), bytes, execute)
       }),
     commit: (command) =>
       Effect.suspend(() => {
-        const [bytes, commit] = [sizeNear(maxCommandBytes, command), () => backend.commit(command)]
+        const bytes = sizeNear(maxCommandBytes, command)
+        const commit = () => backend.commit(command)
         if (bytes <= maxCommandBytes) return queue.run(admissionOf(command, "urgent"), bytes, commit)
         return Effect.succeed(tooLarge(
           `a command of at least ${bytes} bytes exceeds maxCommandBytes, which is ${maxCommandBytes} on this node. ` +

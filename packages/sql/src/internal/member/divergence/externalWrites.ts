@@ -11,7 +11,8 @@ import * as Latch from "effect/Latch"
 import type { Options } from "./confirmedWrites.ts"
 
 /** The delay before each comparison of all rows, in milliseconds. It doubles while the file keeps changing. */
-const [firstDelay, maxDelay] = [100, 60_000] as const
+const firstDelay = 100
+const maxDelay = 60_000
 
 const warning = "another process has written to the database file. Writes through this node wait for a quorum " +
   "until all rows have been compared. Open the file only with `sqlite3 -readonly`"

@@ -56,7 +56,9 @@ const none = "-"
 const maxRounds = 4
 
 /** The rows wait for this member's report, and then as long again for the others, within these milliseconds. */
-const [minWait, maxWait, pollInterval] = [1000, 600_000, 50] as const
+const minWait = 1000
+const maxWait = 600_000
+const pollInterval = 50
 
 /** Lets a report outlast a leader change. */
 const retries = { times: 10, schedule: Schedule.spaced(500) }
@@ -107,7 +109,8 @@ export class PageComparison {
    */
   readonly orElse: (compareRows: Effect.Effect<unknown, Failure>) => Effect.Effect<string | undefined, Failure> = Effect
     .fnUntraced({ self: this }, function*(compareRows) {
-      const [node, rows] = [this.#connected?.node, Effect.as(compareRows, undefined)]
+      const node = this.#connected?.node
+      const rows = Effect.as(compareRows, undefined)
       if (node === undefined || this.#replica.capturePages === undefined) return yield* rows
       if (!(yield* allAnnounce(node.raft, "sql-pages"))) return yield* rows
       const key = yield* Turns.drawTicket
@@ -163,7 +166,8 @@ export class PageComparison {
   /** Captures the current state, and reports its digest in the background. */
   readonly #open = Effect.fnUntraced({ self: this }, function*(key: string) {
     if (this.#connected === undefined) return
-    const [{ node, scope }, { capturePages = Effect.succeed(Effect.succeed(none)) }] = [this.#connected, this.#replica]
+    const { node, scope } = this.#connected
+    const { capturePages = Effect.succeed(Effect.succeed(none)) } = this.#replica
     const round: Round = { digests: new Map(), hasReported: Latch.makeUnsafe(), scope: yield* Scope.fork(scope) }
     this.#rounds.set(key, round)
     for (const oldest of [...this.#rounds.keys()].slice(0, -maxRounds)) yield* this.#end(oldest)

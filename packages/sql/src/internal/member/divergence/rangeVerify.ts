@@ -41,7 +41,8 @@ const maxPasses = 3
 const maxDelay = 2000
 
 /** The retries of a range, which let a scan continue after a leader change. */
-const [maxRetries, retrySchedule] = [20, Schedule.spaced(500)] as const
+const maxRetries = 20
+const retrySchedule = Schedule.spaced(500)
 
 const skipped = new Busy({ kind: "Unavailable", retryAfter: 1000, reason: "an operator has skipped a range" })
 

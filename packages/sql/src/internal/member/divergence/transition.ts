@@ -47,7 +47,8 @@ const advance = Effect.fnUntraced(function*(options: Options) {
   const { gate, progress, raft, scans } = options
   const { own, record } = gate
   if (record === undefined || record.phase === "settled") return
-  const [{ id, leader, members }, others] = [yield* raft.status, yield* versionsOf(raft)]
+  const { id, leader, members } = yield* raft.status
+  const others = yield* versionsOf(raft)
   const isUniform = others.every((each) => each === own.sqlite)
   // Ranges from a time of mixed versions do not count for the last comparison.
   const resumable = progress.select(`${record.since} ${record.phase} ${isUniform ? own.sqlite : "mixed"}`)
@@ -90,7 +91,8 @@ const rebuildAfterRefusal = Effect.fnUntraced(function*({ control, gate, raft }:
   let requested: Refusal | undefined
   for (let known = "";; yield* Effect.sleep(pollInterval / 10)) {
     yield* gate.until(() => gate.refusal !== undefined)
-    const [others, { refusal }] = [yield* versionsOf(raft), gate]
+    const others = yield* versionsOf(raft)
+    const { refusal } = gate
     if (refusal === undefined || others.length === 0) continue
     if (refusal !== requested) control()?.rebuild(gate.explain(refusal))
     if (others.join() !== known) control()?.retryRebuild?.()

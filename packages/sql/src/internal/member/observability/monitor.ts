@@ -41,7 +41,8 @@ export interface Monitor {
  * The monitor takes a sample every `sampleInterval` milliseconds, and keeps `maxSamples` of them. The status covers the
  * time since the oldest sample.
  */
-const [maxSamples, sampleInterval] = [20, 15_000] as const
+const maxSamples = 20
+const sampleInterval = 15_000
 
 /** How long file sizes are cached, in milliseconds. */
 const sizeMaxAge = 1000
@@ -60,9 +61,11 @@ const sampleOf = ({ conflicts, latency, retries, slowStatements }: StatementStat
 const quantile = (share: number, now: Metric.HistogramState, before: Metric.HistogramState): number | null => {
   const rank = share * (now.count - before.count)
   if (rank === 0) return null
-  let [lower, below] = [0, 0]
+  let lower = 0
+  let below = 0
   for (const [i, [boundary, total]] of now.buckets.entries()) {
-    const [upper, count] = [Math.min(boundary, now.max), total - (before.buckets[i]?.[1] ?? 0)]
+    const upper = Math.min(boundary, now.max)
+    const count = total - (before.buckets[i]?.[1] ?? 0)
     if (count >= rank) return Math.round((lower + (upper - lower) * (rank - below) / (count - below)) * 1000) / 1000
     lower = upper
     below = count
@@ -71,7 +74,8 @@ const quantile = (share: number, now: Metric.HistogramState, before: Metric.Hist
 }
 
 const sizesOf = (file: string, clock: Clock.Clock) => {
-  let [sizes, readAt] = [{ fileBytes: 0, walBytes: 0 }, Number.NEGATIVE_INFINITY]
+  let sizes = { fileBytes: 0, walBytes: 0 }
+  let readAt = Number.NEGATIVE_INFINITY
   return () => {
     const now = Monotonic.nowOf(clock)
     if (now - readAt < sizeMaxAge) return sizes

@@ -28,7 +28,8 @@ export type SlowStatement = {
 }
 
 /** At most `maxLines` statements are logged per `period` milliseconds. */
-export const [maxLines, period] = [20, 60_000] as const
+export const maxLines = 20
+export const period = 60_000
 
 /** The number of slow statements that the node's status lists. It is small because the status has a size limit. */
 const maxRecent = 5

@@ -84,7 +84,8 @@ export class StatementStats {
     this.latency[kind].add(millis)
     if (millis < this.#threshold) return
     this.slowStatements++
-    const [at, outcome] = [this.#clock.currentTimeMillisUnsafe(), outcomeOf(exit)]
+    const at = this.#clock.currentTimeMillisUnsafe()
+    const outcome = outcomeOf(exit)
     this.slowLog.add(millis, () => {
       const source = printable(statement.source, maxSourceLength)
       return { at, millis: Math.round(millis), kind, source, outcome, sql: sqlOf(statement, outcome) }

@@ -6,7 +6,8 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 
 /** The bounds of the interval that a client can request, in milliseconds. */
-const [minInterval, maxInterval] = [20, 5000] as const
+const minInterval = 20
+const maxInterval = 5000
 
 const keepalive = Uint8Array.of(0)
 

@@ -6,7 +6,8 @@ import type { Step } from "../../statements/protocol/statement.ts"
 import { orProbe } from "../backend/existingDefinitions.ts"
 
 /** The oldest transactions are evicted beyond this count or total size. */
-const [maxEntries, maxBytes] = [1000, 64 * 1024 * 1024] as const
+const maxEntries = 1000
+const maxBytes = 64 * 1024 * 1024
 
 export class TransactionCache {
   readonly #forget: Backend["forget"]

@@ -4,7 +4,8 @@ import * as Fiber from "effect/Fiber"
 import * as Semaphore from "effect/Semaphore"
 
 /** A body of at most `smallBytes` never waits. Larger ones share `maxBytes`. */
-const [smallBytes, maxBytes] = [64 * 1024, 8 * 1024 * 1024] as const
+const smallBytes = 64 * 1024
+const maxBytes = 8 * 1024 * 1024
 
 /** A body stops counting after this many milliseconds, so that a stalled client does not block the others. */
 const maxTurn = 1000

@@ -123,7 +123,8 @@ export class FileHealth {
   guard<A, E, R>(read: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     return Effect.suspend(() => {
       if (this.#found !== undefined) return this.#reject(this.#found)
-      const [damages, replacements] = [this.#damages, this.#replacements]
+      const damages = this.#damages
+      const replacements = this.#replacements
       return Effect.flatMap(
         this.#observe(read),
         (exit) => replacements === this.#replacements && damages === this.#damages ? exit : this.guard(read)
@@ -252,7 +253,8 @@ export class FileHealth {
   )
 
   readonly #setAside: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
-    const [found, { exclusively = identity, writer }] = [this.#found, this.#options]
+    const found = this.#found
+    const { exclusively = identity, writer } = this.#options
     if (found === undefined || found.isSetAside) return
     found.isSetAside = true
     const moved = yield* exclusively(writer.call("discardDamaged", found.kind, writer.diskId))
@@ -266,7 +268,8 @@ export class FileHealth {
    * entry. Waits one more poll interval first, because the others may have passed it through a skip command.
    */
   readonly #pollSuspended: Effect.Effect<void> = Effect.sync(() => {
-    const [{ stuck }, before] = [this.#options, this.#passed]
+    const { stuck } = this.#options
+    const before = this.#passed
     const index = stuck?.suspended
     this.#passed = index !== undefined && this.#repair?.pollPeers?.(index) === true ? index : undefined
     if (before !== undefined && before === this.#passed) stuck?.retryAsLocal()

@@ -68,7 +68,8 @@ export class SlowApply {
   }
 
   afterApply(_: ReadonlyArray<Command>, replies: ReadonlyArray<unknown>): void {
-    const [batch, now] = [this.#latest, Monotonic.nowOf(this.#clock)]
+    const batch = this.#latest
+    const now = Monotonic.nowOf(this.#clock)
     if (batch === undefined) return
     if (now - batch.startedAt >= slowBatch) this.#slowUntil = now
     batch.replies = replies

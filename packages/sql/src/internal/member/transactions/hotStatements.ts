@@ -6,7 +6,10 @@ import { kindOf, memoize } from "../../statements/parsing/statementKind.ts"
 import type { Request } from "../../statements/protocol/statement.ts"
 
 /** A repeated conflict adds `perConflict` turns. An uncontended or unused turn counts as `idleCost` turns. */
-const [perConflict, idleCost, maxTurns, maxStatements] = [128, 16, 2048, 100] as const
+const perConflict = 128
+const idleCost = 16
+const maxTurns = 2048
+const maxStatements = 100
 
 /** Turns also serialize different rows. That pays only if a body takes at most this many milliseconds. */
 const maxBody = 10
@@ -15,7 +18,8 @@ const maxBody = 10
  * Parameters may be mere values, as in an upsert of new rows. An SQL text scores `perNewKey` for a repeated conflict
  * with new parameters, and loses 1 per execution without a turn. At `hotScore` it is hot with any parameters.
  */
-const [perNewKey, hotScore] = [8, 20] as const
+const perNewKey = 8
+const hotScore = 20
 
 const targetOf = memoize((sql) => plainInsertTarget(sql) ?? "")
 
@@ -44,7 +48,8 @@ export class HotStatements {
   needsTurn(request: Request, isIdle: boolean): boolean {
     if (this.#turns.size === 0) return false
     const { sql } = request
-    const [key, cost] = [this.#turns.has(sql) ? sql : keyOf(request), isIdle ? idleCost : 1]
+    const key = this.#turns.has(sql) ? sql : keyOf(request)
+    const cost = isIdle ? idleCost : 1
     const left = this.#turns.get(key) ?? 0
     if (left > cost) this.#turns.set(key, left - cost)
     else this.#turns.delete(key)
@@ -80,7 +85,8 @@ export class HotStatements {
 
   /** Scores a repeated conflict, and returns the key that gets its turns. */
   #blame(request: Request): string {
-    const [{ sql }, key] = [request, keyOf(request)]
+    const { sql } = request
+    const key = keyOf(request)
     if (targetOf(sql) !== "" || this.#turns.has(key)) return key
     const score = Math.min(hotScore, (this.#scores.get(sql) ?? 0) + perNewKey)
     this.#scores.set(sql, score)

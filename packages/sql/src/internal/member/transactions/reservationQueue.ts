@@ -98,7 +98,8 @@ export class ReservationQueue {
     const known = this.#queue.get(name)
     if (known !== undefined) Object.assign(known, ends)
     else if (action === "reserve" && this.#queue.size < maxReservations) {
-      const [position, ended] = [this.#count++, Latch.makeUnsafe()]
+      const position = this.#count++
+      const ended = Latch.makeUnsafe()
       this.#queue.set(name, {
         name,
         position,

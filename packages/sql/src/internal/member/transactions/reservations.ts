@@ -47,7 +47,8 @@ const advisoryLease = 500
 const maxReplay = 20
 
 /** A reservation is renewed three times per lease, for at most 120 leases. */
-const [renewalsPerLease, maxRenewals] = [3, 360] as const
+const renewalsPerLease = 3
+const maxRenewals = 360
 
 /** A transaction gets a reservation after this many conflicts. */
 const conflictsToReserve = 3
@@ -190,7 +191,8 @@ class Reserver {
   }
 
   send(action: ControlFields["reservation"]["action"], name: string, strength?: Strength): Effect.Effect<void> {
-    const [lease, isAdvisory] = [this.#leaseOf(name, strength), strength === Strength.advisory]
+    const lease = this.#leaseOf(name, strength)
+    const isAdvisory = strength === Strength.advisory
     const skipsBarrier = isAdvisory || strength === Strength.exclusive
     return Effect.ignore(
       this.#propose(encodeV2({ kind: "reservation", action, name, lease, skipsBarrier, isAdvisory }))
@@ -306,7 +308,8 @@ export class Reservations {
         return Effect.andThen(reserved, this.#execute(member, transaction, request))
       },
       check: (transaction, options) => {
-        const [{ contention }, check] = [transaction, backend.check(transaction, options)]
+        const { contention } = transaction
+        const check = backend.check(transaction, options)
         if (contention === undefined) return check
         const checked = turns.use(contention.name, (turn) => {
           if (turn === undefined) return check
@@ -346,7 +349,8 @@ export class Reservations {
   }
 
   #execute(member: Member, transaction: Transaction, request: Request): ReturnType<Backend["execute"]> {
-    const [{ allowsTurns, backend, passBarrier, reserver, turns }, { contention }] = [member, transaction]
+    const { allowsTurns, backend, passBarrier, reserver, turns } = member
+    const { contention } = transaction
     const statement = turns.use(contention?.name, (turn) => {
       this.#loaded = transaction
       // The lease makes the client validate a failure, which it must do even if the turn has just expired.

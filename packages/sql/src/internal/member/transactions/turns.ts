@@ -13,7 +13,8 @@ import { type ReservationQueue, Strength } from "./reservationQueue.ts"
 const tick = 25
 
 /** A holder that needs no guarantee loses the turn after this many ticks without a request, or in total. */
-const [maxIdleTicks, maxHeldTicks] = [4, 40] as const
+const maxIdleTicks = 4
+const maxHeldTicks = 40
 
 /** Bounds the commits that a statement may have to replay. */
 const maxHolders = 64
@@ -92,7 +93,8 @@ export class Turns {
 
   /** Waits until the transaction holds a turn. If reserving fails, the transaction continues optimistically. */
   take(name: string, strength: Strength, isRemote: boolean): Effect.Effect<void> {
-    const [granted, left] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const granted = Latch.makeUnsafe()
+    const left = Latch.makeUnsafe()
     const claim: Claim = { name, strength, isRemote, granted, left, requests: 0, idleTicks: 0, heldTicks: 0 }
     const taken = Effect.suspend(() => {
       const turn = this.heldBy(name)

@@ -23,7 +23,8 @@ type Command = ControlFields["reservation"]
  * Transactions wait at most `maxSilence` for a member's next report. While a member finishes a slow write, it logs an
  * `alive` report every `aliveInterval`. Both values are in milliseconds.
  */
-const [maxSilence, aliveInterval] = [1000, 250] as const
+const maxSilence = 1000
+const aliveInterval = 250
 
 export const isReport = ({ action }: Command): boolean => action === "drained" || action === "alive"
 
@@ -77,7 +78,8 @@ export class WriteBarrier {
     return Effect.gen({ self: this }, function*() {
       for (let next = 0;;) {
         yield* queue.until(() => reached() >= next)
-        const [{ head }, position] = [queue, reached()]
+        const { head } = queue
+        const position = reached()
         next = Math.max(next, position + 1)
         if (head?.position !== position) {
           // The reservations ended before this member reported. Send `alive`, so that other members wait for it again.

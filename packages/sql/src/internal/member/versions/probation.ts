@@ -61,7 +61,8 @@ const restrictionOf = (stage: Stage, { lostVote }: VersionGate): Restriction.Res
 /** Waits until the stage ends, and returns the next one. */
 const pass = Effect.fnUntraced(function*(options: Options, stage: Stage) {
   const { control, gate } = options
-  const [{ lostVote }, node] = [gate, control()]
+  const { lostVote } = gate
+  const node = control()
   const hasLost = () => gate.lostVote !== lostVote
   const restrict = (restriction: Restriction.Restriction | undefined) => {
     if (Restriction.isControl(node)) node.restrict(restriction)

@@ -74,7 +74,8 @@ export class VersionGate {
         }),
       // Results without a verdict stay out of the divergence check, which could tie, or choose another winner.
       keep: () => {
-        const [{ record }, kept] = [this, machine.keep?.()]
+        const { record } = this
+        const kept = machine.keep?.()
         if (record === undefined || kept === undefined) return kept
         if (!Versions.isInTransition(record)) return record.unchecked > 0 ? undefined : kept
         return { form: kept.form, bytes: () => [Text.encode(`decided ${record.decided}`)] }

@@ -12,7 +12,8 @@ import type { VersionGate } from "./versionGate.ts"
 type Node = Pick<Raft["Service"], "propose" | "status">
 
 /** How long a member waits for the others before it counts them as silent, in milliseconds. */
-const [ballotTimeout, uncheckedTimeout] = [500, 2000] as const
+const ballotTimeout = 500
+const uncheckedTimeout = 2000
 
 const retryDelay = 100
 
@@ -43,7 +44,8 @@ export const awaitVerdict = (gate: VersionGate): Effect.Effect<boolean> => {
  * member whose own results reach further, because that member may have acknowledged them.
  */
 const neededBy = (gate: VersionGate, others: ReadonlyArray<string>): number => {
-  const [uncheckedFrom, standings] = [gate.record?.uncheckedFrom ?? 0, others.map((each) => gate.standings.get(each))]
+  const uncheckedFrom = gate.record?.uncheckedFrom ?? 0
+  const standings = others.map((each) => gate.standings.get(each))
   const voting = standings.filter((each) => each === undefined).length
   if (uncheckedFrom === 0) return 1 + Math.min(voting, Math.floor((others.length + 1) / 2))
   const isBest = standings.every((each = Infinity) => each === "silent" ? !isUnconfirmed(gate) : each <= uncheckedFrom)

@@ -19,7 +19,8 @@ export const sizeOf = (row: Row): number =>
 export const maxResultBytes: number = 64 * 1024 * 1024
 
 /** The bytes that are counted for a row and for a value, in addition to strings and blobs. */
-const [rowOverhead, valueOverhead] = [48, 8] as const
+const rowOverhead = 48
+const valueOverhead = 8
 
 /** An estimate of the memory that a row takes, in bytes. It is the same on all nodes. */
 export const memoryOf = (values: ReadonlyArray<Value>): number => {
@@ -46,7 +47,8 @@ export class ResultTooLarge extends Error {
 export const recordOf = (names: ReadonlyArray<string>, values: ReadonlyArray<Value>): Row => {
   const record: Record<string, Value> = {}
   for (let at = 0; at < names.length; at++) {
-    const [name = "", value = null] = [names[at], values[at]]
+    const name = names[at] ?? ""
+    const value = values[at] ?? null
     if (name !== "__proto__") record[name] = value
     else Object.defineProperty(record, name, { value, enumerable: true, writable: true, configurable: true })
   }

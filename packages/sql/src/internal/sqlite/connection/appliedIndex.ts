@@ -108,7 +108,9 @@ export class AppliedIndex {
 
   /** Returns a function that restores the state that a command changes, for use after a rollback. */
   mark(): () => void {
-    const [now, sampled, versions] = [this.now, this.#sampled, this.#versions]
+    const now = this.now
+    const sampled = this.#sampled
+    const versions = this.#versions
     return () => {
       this.now = now
       this.#sampled = sampled

@@ -13,7 +13,9 @@ import { decodeReply, encodeReply } from "../../statements/protocol/replyCodec.t
 import type { Reply, Value } from "../../statements/protocol/statement.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 
-const [commits, replies, horizons] = [`${ownTable}_commits`, `${ownTable}_replies`, `${ownTable}_horizons`]
+const commits = `${ownTable}_commits`
+const replies = `${ownTable}_replies`
+const horizons = `${ownTable}_horizons`
 
 /**
  * A commit's `reply` column holds the encoded reply if it is short. For a longer reply it holds a `position` in the
@@ -55,10 +57,12 @@ const defaults: Retention = {
 const inlineBytes = 32
 
 /** Eviction runs after every `period` commits, and removes at most `batch` records. */
-const [period, batch] = [64, 1024] as const
+const period = 64
+const batch = 1024
 
 /** The keys of the shared horizons. They cannot collide with the keys of clients, which are base64url. */
-const [bySequence, byTime] = ["#sequence", "#time"] as const
+const bySequence = "#sequence"
+const byTime = "#time"
 
 const rejection = (errcode: number, message: string): Reply => ({ rejection: { errcode, message } })
 
@@ -118,7 +122,8 @@ export class CommitTable {
   /** Evicts the oldest records. The newest record always remains, so sequence numbers never repeat. */
   #evict(newest: number, now: number): void {
     const raised = new Map<string, number>()
-    let [last, position] = [0, 0]
+    let last = 0
+    let position = 0
     const oldest = this.#prepare(`SELECT * FROM ${commits} ORDER BY sequence LIMIT ${batch}`)
     for (const { id, reply, second, sequence } of oldest.iterate()) {
       const isRetained = Number(sequence) > newest - this.#retention.commits &&

@@ -13,7 +13,8 @@ const marker = `${ownTable}_row_id_limit`
  */
 export const reachesRowIdLimit = (connection: SqliteConnection, steps: ReadonlyArray<Step>): boolean => {
   const { database } = connection
-  let [created, dropped] = [0, 0]
+  let created = 0
+  let dropped = 0
   const watchTables = () => {
     while (dropped < created) database.exec(`DROP TRIGGER IF EXISTS temp.${marker}_${dropped++}`)
     for (const table of limitQueries((sql) => connection.rowsOf(sql)).keys()) {

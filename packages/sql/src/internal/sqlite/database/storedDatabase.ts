@@ -248,7 +248,8 @@ export class StoredDatabase {
   /** Replaces the database with the restored one and returns its table names. */
   finishRestore(): ReadonlyArray<string> {
     const marked = this.executor.appliedIndex.log
-    const [isMarked, log] = [this.#isMarked, marked === null ? null : Math.abs(marked)]
+    const isMarked = this.#isMarked
+    const log = marked === null ? null : Math.abs(marked)
     this.store.assertInPlace()
     this.closeDatabase()
     const replacement = this.#replacement

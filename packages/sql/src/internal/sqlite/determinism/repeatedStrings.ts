@@ -4,7 +4,8 @@
  * Node retains each copy until the statement ends: see `retainingFunctions`. V8 interns a string that is used as a
  * property key, and its garbage collector then replaces the copy with the interned string.
  */
-const [maxRecent, maxLength] = [4096, 256] as const
+const maxRecent = 4096
+const maxLength = 256
 
 const recent = new Set<string>()
 

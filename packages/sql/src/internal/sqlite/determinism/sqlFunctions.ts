@@ -117,7 +117,8 @@ const realOf = (value: SQLOutputValue): number => {
 
 /** Calls a binary function, and handles edge cases as SQLite and C do. */
 const callBinary = (name: string, compute: Binary, first: SQLOutputValue, second: SQLOutputValue): number => {
-  const [x, y] = [numberOf(first), name === "log" ? realOf(second) : numberOf(second)]
+  const x = numberOf(first)
+  const y = name === "log" ? realOf(second) : numberOf(second)
   if (Number.isNaN(x) || Number.isNaN(y)) return Number.NaN
   if (name.startsWith("pow") && Math.abs(x) === 1 && !Number.isFinite(y)) return 1
   return compute(x, y)
@@ -138,7 +139,8 @@ const installMath = (database: DatabaseSync, portable: ReadonlyArray<string>, co
   const orNull = (value: number) => Number.isNaN(value) ? null : value
   for (const name of mathFunctions) {
     const math = portable.includes(name) ? portableMath : Math
-    const [unary, binary] = [unaryMath(math)[name], binaryMath(math)[name]]
+    const unary = unaryMath(math)[name]
+    const binary = binaryMath(math)[name]
     if (unary !== undefined) database.function(name, options, (value) => orNull(unary(numberOf(value))))
     if (binary !== undefined) {
       database.function(name, options, (x, y) => orNull(conversions.callBinary(name, binary, x, y)))

@@ -23,7 +23,8 @@ const sourcesOf = (tokens: ReadonlyArray<Token>): ReadonlyArray<string> => {
   const names: Array<string> = []
   /** The value of `isInFrom` before each open parenthesis. */
   const outer: Array<boolean> = []
-  let [isInFrom, expectsTable] = [false, false]
+  let isInFrom = false
+  let expectsTable = false
   for (const [at, token] of tokens.entries()) {
     const { word } = token
     if (word === "join" || startsFrom(tokens, at)) isInFrom = expectsTable = true

@@ -35,7 +35,11 @@ export const recordPath = (file: string): string => `${file}-raft-checkpoint`
 /**
  * The header fits in one sector. The page numbers follow it; if they are torn or missing, the digest does not match.
  */
-const [pageSizeOffset, countOffset, digestOffset, checksumOffset, headerBytes] = [8, 12, 16, 20, 24] as const
+const pageSizeOffset = 8
+const countOffset = 12
+const digestOffset = 16
+const checksumOffset = 20
+const headerBytes = 24
 
 /** Enough for the page numbers of a 60 MiB WAL with the default page size. */
 const reservedBytes = 64 * 1024
@@ -47,7 +51,8 @@ export const readRequirement = (file: string): Requirement => {
   try {
     const bytes = readFileSync(recordPath(file))
     if (bytes.readUInt32BE(checksumOffset) !== checksumOf(bytes)) return none
-    const [index, pageSize] = [bytes.readDoubleBE(), bytes.readUInt32BE(pageSizeOffset)]
+    const index = bytes.readDoubleBE()
+    const pageSize = bytes.readUInt32BE(pageSizeOffset)
     if (pageSize === 0) return { index }
     const length = Math.min(bytes.readUInt32BE(countOffset), Math.floor((bytes.length - headerBytes) / 4))
     const numbers = Uint32Array.from({ length }, (_, at) => bytes.readUInt32BE(headerBytes + 4 * at))

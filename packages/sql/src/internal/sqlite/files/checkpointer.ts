@@ -115,7 +115,8 @@ export class Checkpointer {
    */
   poll(maxBytes: number): void {
     const { wal } = this.#guard
-    const [stamp, index] = [wal.readStamp(), wal.readIndex()]
+    const stamp = wal.readStamp()
+    const index = wal.readIndex()
     const added = framesAdded(this.#polled?.index, index)
     const isFull = added > 0
       ? ++this.#partialPolls >= pollsPerFullCheck
@@ -179,7 +180,8 @@ export class Checkpointer {
     this.#committed = applied
     this.#writtenFrames += framesAdded(this.#lastCommit, index)
     this.#lastCommit = index
-    const [{ salt, total }, last] = [index, this.#lastAttempt]
+    const { salt, total } = index
+    const last = this.#lastAttempt
     if (total > 0 && salt !== this.#boundSalt) this.#bindWal(salt)
     if (total < dueFrames || salt === last?.salt && total < retryAt(last.total)) return
     this.tryRun()
@@ -214,7 +216,8 @@ export class Checkpointer {
     const { checkpointed, salt, total } = index
     if (salt !== this.#salt) this.#onReset(salt)
     if (checkpointed === this.#copied) return
-    const [{ descriptor, wal }, copied] = [this.#guard, this.#copied]
+    const { descriptor, wal } = this.#guard
+    const copied = this.#copied
     this.#scan(index)
     // Check the WAL index too. A wrong page number in it makes SQLite overwrite a page that the WAL may not contain.
     const isCopied = checkpointed <= total && wal.isIndexed(copied, this.#pages.numbers.slice(copied, checkpointed)) &&

@@ -9,7 +9,8 @@ const reserve = 64 * 1024 * 1024
 
 /** The bytes of the database, its WAL, its temporary files and the files that were set aside. */
 export const diskUsage = (file: string): number => {
-  const [directory, prefix] = [dirname(file), `${basename(file)}-raft-`]
+  const directory = dirname(file)
+  const prefix = `${basename(file)}-raft-`
   try {
     const others = readdirSync(directory).filter((name) => name.startsWith(prefix)).map((name) => join(directory, name))
     return [file, `${file}-wal`, `${file}-shm`, ...others].reduce((sum, path) => sum + sizeOfFile(path), 0)
@@ -26,7 +27,8 @@ export const freeBytes = (file: string): number => FreeSpace.bytesOf(statfsSync(
 
 /** Returns a warning if the database's volume cannot take the second copy that a restore or `VACUUM` writes. */
 export const lackOfSpace = (file: string): string | undefined => {
-  const [free, needed] = [freeBytes(file), sizeOfFile(file) + sizeOfFile(`${file}-wal`) + reserve]
+  const free = freeBytes(file)
+  const needed = sizeOfFile(file) + sizeOfFile(`${file}-wal`) + reserve
   return free >= needed
     ? undefined
     : `the disk of ${file} is almost full: ${inMebibytes(free)} free, and another copy of the database needs ${

@@ -55,7 +55,8 @@ export const hasStamp = (file: string, stamp: Stamp, files: Files): boolean => {
 }
 
 /** The header's write version in WAL mode, and the page type of a table's leaf. */
-const [walMode, tableLeaf] = [2, 0x0d] as const
+const walMode = 2
+const tableLeaf = 0x0d
 
 /** The size in bytes of each of SQLite's serial types 0 to 9. Types 8 and 9 are the constants 0 and 1. */
 const valueBytes = [0, 1, 2, 3, 4, 6, 8, 8, 0, 0]
@@ -121,7 +122,8 @@ export class FileGuard {
       throw this.#error("was truncated or overwritten")
     }
     if (hasAutoVacuum(header) && this.#rootPage !== this.#findRootPage()) this.#binding = undefined
-    const [before, now] = [this.#binding, this.#readBinding(header)]
+    const before = this.#binding
+    const now = this.#readBinding(header)
     const isBehind = before !== undefined &&
       (now === undefined || ![before.log, this.#ownLog].includes(now.log) || now.index < before.index)
     if (header[18] !== walMode || isBehind) throw this.#error("was overwritten")
@@ -156,7 +158,8 @@ export class FileGuard {
   /** Reads the layout without SQLite, whose page count includes uncommitted pages. */
   #hasLostPage(): boolean {
     const readLayout = () => {
-      const [header, { checkpointed, pageCount: committed }] = [this.#read(0, headerBytes), this.wal.readIndex()]
+      const header = this.#read(0, headerBytes)
+      const { checkpointed, pageCount: committed } = this.wal.readIndex()
       const pageCount = Math.min(header.readUInt32BE(28), committed === 0 ? Infinity : committed)
       return { pageSize: Math.max(512, pageSizeIn(header)), pageCount, checkpointed }
     }
@@ -169,7 +172,8 @@ export class FileGuard {
   }
 
   #readBinding(header: Buffer): Binding | undefined {
-    const [root, size] = [this.#rootPage ?? this.#findRootPage(), Math.max(512, pageSizeIn(header))]
+    const root = this.#rootPage ?? this.#findRootPage()
+    const size = Math.max(512, pageSizeIn(header))
     const binding = root === undefined ? undefined : bindingIn(this.#read((root - 1) * size, size))
     if (binding === undefined || !hasAutoVacuum(header)) return binding
     // Confirm the disk ID. After the root page has moved, the main file has another table there until a checkpoint.

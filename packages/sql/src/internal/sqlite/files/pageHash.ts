@@ -7,7 +7,8 @@ import { createHash } from "node:crypto"
 import { headerBytes } from "./scrub.ts"
 
 /** The bits of a B-tree page's type. */
-const [tableBit, leafBit] = [1, 8] as const
+const tableBit = 1
+const leafBit = 8
 
 /** The offset after a variable-length integer. */
 const skipVarint = (page: Buffer, start: number): number => {

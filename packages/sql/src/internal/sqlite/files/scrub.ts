@@ -75,7 +75,8 @@ export class Scrubber {
       level = []
       count += parents.length
       for (const number of parents) {
-        const [page, start] = [readPage(number), number === 1 ? headerBytes : 0]
+        const page = readPage(number)
+        const start = number === 1 ? headerBytes : 0
         if (isLeaf(page, start)) break
         childrenOf(page, start).forEach(mark)
       }
@@ -85,7 +86,8 @@ export class Scrubber {
 
   /** Marks the free pages, and returns their number. A trunk page has the next trunk, a count, and that many leaves. */
   #markFreelist(first: number, readPage: ReadPage): number {
-    const [unused, usable] = [this.#unused, this.#usableBytes]
+    const unused = this.#unused
+    const usable = this.#usableBytes
     let count = 0
     for (let number = first; number > 0 && count < unused.length; count++) {
       const trunk = readPage(number)
@@ -110,7 +112,8 @@ export class Scrubber {
 
   /** Zeroes the unused bytes of a page in place. */
   scrub(number: number, page: Buffer): void {
-    const [unused = 0, usable] = [this.#unused[number], this.#usableBytes]
+    const unused = this.#unused[number] ?? 0
+    const usable = this.#usableBytes
     const zero = (from: number, to: number) => page.subarray(from, Math.min(to, usable)).fill(0)
     if (unused !== bTree) return void zero(usable - unused, usable)
     const start = number === 1 ? headerBytes : 0

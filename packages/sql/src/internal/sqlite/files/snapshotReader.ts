@@ -66,7 +66,8 @@ export class SnapshotReader {
     const numberOf = (sql: string) => Number(Object.values(database.prepare(sql).get() ?? {})[0] ?? 0)
     const index = numberOf(`SELECT position FROM main.${ownTable} WHERE id = 0`)
     const descriptors = { main: openSync(this.#file, "r"), wal: openSync(`${this.#file}-wal`, "r") }
-    const [pageSize, pageCount] = [numberOf("PRAGMA main.page_size"), numberOf("PRAGMA main.page_count")]
+    const pageSize = numberOf("PRAGMA main.page_size")
+    const pageCount = numberOf("PRAGMA main.page_count")
     this.#opened = { database, descriptors, pageSize, pageCount }
     return index
   }

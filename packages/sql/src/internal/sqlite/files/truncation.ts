@@ -9,7 +9,8 @@ import { Buffer } from "node:buffer"
 import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs"
 import type { DatabaseSync } from "node:sqlite"
 
-export const [walHeaderBytes, frameHeaderBytes] = [32, 24] as const
+export const walHeaderBytes = 32
+export const frameHeaderBytes = 24
 
 /** SQLite reserves the page at this offset for locks, and never writes it. */
 const lockOffset = 2 ** 30
@@ -27,7 +28,8 @@ function* pagesInWal(wal: string, { checkpointed, pageSize }: Layout): Generator
   // SQLite holds no locks on the WAL file, so closing this descriptor is safe.
   const descriptor = openSync(wal, "r")
   try {
-    const [header, frame] = [Buffer.alloc(walHeaderBytes), Buffer.alloc(frameHeaderBytes)]
+    const header = Buffer.alloc(walHeaderBytes)
+    const frame = Buffer.alloc(frameHeaderBytes)
     readSync(descriptor, header)
     for (let at = checkpointed;; at++) {
       const position = walHeaderBytes + at * (frameHeaderBytes + pageSize)

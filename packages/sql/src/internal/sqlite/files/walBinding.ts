@@ -31,7 +31,8 @@ const checksumsBytes = 8
 
 /** Returns the checksums of both regions. Bytes beyond the end of the file count as zeros. */
 const readChecksums = (main: number, rootPage: number, { pageSize }: WalHeader): Buffer => {
-  const [header, sector] = [Buffer.alloc(headerBytes), Buffer.alloc(sectorBytes)]
+  const header = Buffer.alloc(headerBytes)
+  const sector = Buffer.alloc(sectorBytes)
   readSync(main, header, { position: 0 })
   readSync(main, sector, { position: rootPage * pageSize - sectorBytes })
   const checksums = Buffer.alloc(checksumsBytes)
@@ -67,7 +68,8 @@ export const writeMarker = (database: DatabaseSync, main: number, header: WalHea
 const findMarker = (wal: number, header: WalHeader) => {
   const prefix = prefixOf(header)
   for (const { content, page } of validFrames(wal, 0)) {
-    const [at, last] = [content.indexOf(prefix), content.length - prefix.length - checksumsBytes]
+    const at = content.indexOf(prefix)
+    const last = content.length - prefix.length - checksumsBytes
     if (at < 0 || at > last) continue
     const start = at + prefix.length
     return { rootPage: page, header: content.readUInt32BE(start), sector: content.readUInt32BE(start + 4) }
@@ -83,9 +85,11 @@ export const isWalMismatched = (file: string, main: number): boolean =>
     if (walHeader === undefined || marker === undefined) return false
     const { rootPage } = marker
     const checksums = readChecksums(main, rootPage, walHeader)
-    const [header, sector] = [checksums.readUInt32BE(0), checksums.readUInt32BE(4)]
+    const header = checksums.readUInt32BE(0)
+    const sector = checksums.readUInt32BE(4)
     const isBlank = sector === crc32(Buffer.alloc(sectorBytes))
-    let [hasHeader, hasSector] = [header === marker.header, sector === marker.sector]
+    let hasHeader = header === marker.header
+    let hasSector = sector === marker.sector
     for (const { content, page, pageCount } of validFrames(wal, 0)) {
       hasHeader ||= page === 1 && header === crc32(content.subarray(0, headerBytes))
       hasSector ||= page === rootPage && sector === crc32(content.subarray(-sectorBytes))

@@ -38,9 +38,12 @@ export const chunkBytes = 256 * 1024
  * Each block of the WAL index has 4,096 32-bit page numbers, and then a hash table of 16-bit frame numbers. In the
  * first block, the header takes the place of 34 page numbers.
  */
-const [blockBytes, blockEntries, headerEntries] = [32_768, 4096, 34] as const
+const blockBytes = 32_768
+const blockEntries = 4096
+const headerEntries = 34
 
-const [littleEndianMagic, bigEndianMagic] = [0x377f0682, 0x377f0683] as const
+const littleEndianMagic = 0x377f0682
+const bigEndianMagic = 0x377f0683
 
 const extend = (checksum: Checksum, view: DataView, start: number, end: number, isLittleEndian: boolean): Checksum => {
   let [first, second] = checksum
@@ -174,10 +177,12 @@ export class WalFile {
    */
   isIndexed(skipped: number, pages: ReadonlyArray<number>): boolean {
     const block = new Uint32Array(blockBytes / 4)
-    const [slots, hasSlot] = [new Uint16Array(block.buffer, 4 * blockEntries), new Uint8Array(blockEntries + 1)]
+    const slots = new Uint16Array(block.buffer, 4 * blockEntries)
+    const hasSlot = new Uint8Array(blockEntries + 1)
     return pages.every((page, at) => {
       const position = headerEntries + skipped + at
-      const [blockNumber, entry] = [Math.floor(position / blockEntries), position % blockEntries]
+      const blockNumber = Math.floor(position / blockEntries)
+      const entry = position % blockEntries
       if (at === 0 || entry === 0) {
         // Skip the header. SQLite locks its bytes 120 to 128, and on Windows a read of a locked byte fails.
         const start = blockNumber === 0 ? 4 * headerEntries : 0

@@ -17,7 +17,8 @@ const digestOf = (checksums: Uint32Array): number => crc32(new Uint8Array(checks
 
 /** Whether the main file has these pages. `main` is its descriptor. */
 export const hasPages = (main: number, { digest, numbers, pageSize }: PageSet): boolean => {
-  const [chunk, checksums] = [Buffer.allocUnsafeSlow(chunkBytes), new Uint32Array(numbers.length)]
+  const chunk = Buffer.allocUnsafeSlow(chunkBytes)
+  const checksums = new Uint32Array(numbers.length)
   for (let at = 0; at < numbers.length;) {
     const first = numbers[at] ?? 0
     // Consecutive pages need only one read.

@@ -30,7 +30,8 @@ export class WriteDetector {
 
   /** Whether another connection has committed since the last poll. */
   poll(): boolean {
-    const [commits, version] = [this.#commits, this.#version]
+    const commits = this.#commits
+    const version = this.#version
     // The counter is read before the version, so that a concurrent commit cannot enter the baseline unnoticed.
     this.#commits = this.#readCommits()
     this.#version = this.#readVersion()

@@ -33,7 +33,8 @@ export function* firstRows(
 
   /** The rows whose key starts with `values`. */
   function* withPrefix(values: ReadonlyArray<Value>): Rows {
-    const [same, rest] = [columns.slice(0, values.length), columns.slice(values.length)]
+    const same = columns.slice(0, values.length)
+    const rest = columns.slice(values.length)
     const from = `FROM ${quote(name)} WHERE ${["1", ...same.map((column) => `${column} = ?`)].join(" AND ")}`
     let last: ReadonlyArray<Value> = []
     const afterLast = () => last.length === 0 ? from : `${from} AND ${rest[0]} ${direction === "ASC" ? ">" : "<"} ?`

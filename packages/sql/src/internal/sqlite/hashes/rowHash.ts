@@ -180,7 +180,8 @@ export class RowHash {
 
   /** A table's `FROM` clause and key. An R*Tree has no key order, so its shadow table supplies the row IDs. */
   #orderedSource(table: Table): readonly [string, ReadonlyArray<KeyColumn>] {
-    const [name, source] = [String(table["name"]), this.#source(table)]
+    const name = String(table["name"])
+    const source = this.#source(table)
     const rowId = table["shadow"] === undefined ? undefined : rowIdName(this.#connection, name)
     if (rowId === undefined) return [source, keyOf(this.#connection, name, table["wr"] !== 1)]
     const join = `main.${quote(String(table["shadow"]))} AS ids CROSS JOIN ${source} ON t.${rowId} = ids.rowid`

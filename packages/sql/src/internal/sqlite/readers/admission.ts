@@ -11,10 +11,13 @@ import { ownTable } from "../determinism/authorizer.ts"
 export const maxRowBytes: number = 32 * 1024
 
 /** Limits on compilation, which runs on the event loop: once per schema change, and once per query. */
-const [maxSchemaBytes, maxInstructions, maxCursors] = [64 * 1024, 128, 8] as const
+const maxSchemaBytes = 64 * 1024
+const maxInstructions = 128
+const maxCursors = 8
 
 /** Loading the schema also reads the statistics, and the planner tries every index of a table. */
-const [maxStatisticsBytes, maxIndexesPerTable] = [128 * 1024, 64] as const
+const maxStatisticsBytes = 128 * 1024
+const maxIndexesPerTable = 64
 
 const wordsOf = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
 

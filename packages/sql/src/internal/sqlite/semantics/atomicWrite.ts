@@ -5,13 +5,15 @@ import { keepingCounters } from "./counters.ts"
 import type { Internal } from "./schemaCache.ts"
 
 const savepoint = `${ownTable}_statement`
-const [begin, end] = [`SAVEPOINT ${savepoint}`, `RELEASE ${savepoint}`]
+const begin = `SAVEPOINT ${savepoint}`
+const end = `RELEASE ${savepoint}`
 
 /** Undoes the work so far inside `atomically`. */
 export const undo = `ROLLBACK TO ${savepoint}`
 
 /** `SQLITE_CONSTRAINT`, and `SQLITE_CONSTRAINT_DATATYPE` for a value that a `STRICT` table rejects. */
-const [constraint, wrongType] = [19, 3091] as const
+const constraint = 19
+const wrongType = 3091
 
 /**
  * Whether SQLite has applied the statement's conflict clause: `ABORT` undoes the statement, and `FAIL` keeps earlier

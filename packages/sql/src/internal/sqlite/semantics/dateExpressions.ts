@@ -74,7 +74,8 @@ export const dateProbes = (definition: string): ReadonlyArray<string> => {
     return [...withDateCalls(generatedExpressions(tokens)), ...checks]
   }
   const expressions = rowExpressions(tokens)
-  const [terms, condition] = [withDateCalls(expressions.slice(0, -1)), expressions.at(-1) ?? []]
+  const terms = withDateCalls(expressions.slice(0, -1))
+  const condition = expressions.at(-1) ?? []
   if (condition.length === 0) return terms
   const results = terms.length === 0 && dateCalls(condition).length > 0 ? ["1"] : terms
   return results.map((result) => `CASE WHEN ${textOf(definition, condition)} THEN ${result} END`)

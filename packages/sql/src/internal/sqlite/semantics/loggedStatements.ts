@@ -102,7 +102,8 @@ export class LoggedStatements {
 
   #write(statement: LoggedStatement, prepared: PreparedStatement): ResultSet {
     const { request, restart, version } = statement
-    const [connection, { access, kind }] = [this.#connection, prepared]
+    const connection = this.#connection
+    const { access, kind } = prepared
     const execute = () => this.#execute(prepared, request)
     if (version === 2) {
       return kind === "schema"

@@ -141,7 +141,8 @@ export const riskOf = (internal: Internal, schema: SchemaCache, sql: string, acc
     if (inserted.has(name) && !hasSeveralRows(own) && fired.length === 0) return "none"
     const { isPositional, keys } = keysOf(internal, table)
     if (updatesKey(table)) return "hides"
-    const [direct, inserts] = [insertsInto(own, name), all.flatMap((tokens) => insertsInto(tokens, name))]
+    const direct = insertsInto(own, name)
+    const inserts = all.flatMap((tokens) => insertsInto(tokens, name))
     if (inserts.length === direct.length && !hasSeveralRows(own)) return "none"
     const copiesAll = direct.length === 0 &&
       fired.every(({ source, tokens }) =>

@@ -34,7 +34,8 @@ import { assertPagesIntact } from "../integrity/integrity.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 
 /** Owner-only permissions, because the files contain application data. */
-const [fileMode, directoryMode] = [0o600, 0o700]
+const fileMode = 0o600
+const directoryMode = 0o700
 
 /** How long to wait for another process's write lock, in milliseconds. */
 export const busyTimeout = 5000
@@ -117,7 +118,8 @@ export class FileStore implements Store {
 
   /** Removes the temporary files of a previous process. */
   #removeTemporaryFiles(): void {
-    const [directory, prefix] = [dirname(this.#file), basename(temporaryPath(this.#file))]
+    const directory = dirname(this.#file)
+    const prefix = basename(temporaryPath(this.#file))
     for (const each of readdirSync(directory, { withFileTypes: true })) {
       const isTemporary = each.name.startsWith(prefix) && temporarySuffix.test(each.name.slice(prefix.length))
       if (isTemporary && !each.isDirectory()) rmSync(join(directory, each.name))

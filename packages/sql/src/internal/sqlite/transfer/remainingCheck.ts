@@ -12,7 +12,8 @@ import type { Check } from "../integrity/integrity.ts"
 export const importedPosition = { term: 1, index: 1 }
 
 /** The offset of the write version in a database's header, and its value in WAL mode. */
-const [writeVersionAt, walVersion] = [18, 2]
+const writeVersionAt = 18
+const walVersion = 2
 
 const isInWalMode = (file: string): boolean => bytesAt(file, writeVersionAt, 1)[0] === walVersion
 

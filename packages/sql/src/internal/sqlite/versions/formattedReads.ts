@@ -20,7 +20,8 @@ export const validate = (
   const { base, steps } = command
   const isFormatted = ({ resultDigest, sql }: Step) =>
     resultDigest !== undefined && formats.test(sql) && isSkippable(sql)
-  const [first, others] = [steps.find(isFormatted), steps.filter((step) => !isFormatted(step))]
+  const first = steps.find(isFormatted)
+  const others = steps.filter((step) => !isFormatted(step))
   if (first === undefined || base === 0 || others.length === 0) return { ...command, base: 0 }
   return base < validFrom ? { conflict: describeStatement(first) } : { ...command, base: 0, steps: others }
 }

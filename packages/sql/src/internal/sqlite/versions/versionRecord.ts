@@ -88,7 +88,8 @@ const decides = ({ index, votes }: Ballot, vote: ControlFields["vote"]): boolean
   1 + votes.filter(({ hash, member }) => hash === vote.hash && member !== vote.member).length >= vote.needed
 
 const afterVote = (record: VersionRecord, vote: ControlFields["vote"], at: number): VersionRecord => {
-  const [{ ballot }, { hash, index, member }] = [record, vote]
+  const { ballot } = record
+  const { hash, index, member } = vote
   if (ballot?.index !== index || vote.needed === 0) return record
   const changeDecidedAt = record.changeDecidedAt ?? (index >= record.changed ? at : undefined)
   if (decides(ballot, vote)) return { ...record, decided: index, changeDecidedAt, ballot: undefined }

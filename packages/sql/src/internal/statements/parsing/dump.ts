@@ -17,7 +17,8 @@ const withInfinities = (sql: string): string => {
   if (!sql.startsWith("INSERT INTO ") || !/[(,-]Inf[,)]/.test(sql)) return sql
   const tokens = tokensOf(sql)
   if (tokens.some(({ word }) => ["select", "on", "returning", ";"].includes(word))) return sql
-  let [result, done] = ["", 0]
+  let result = ""
+  let done = 0
   for (const { end, start, word } of tokens.slice(tokens.findIndex(({ word }) => word === "values"))) {
     if (word === "inf") [result, done] = [`${result}${sql.slice(done, start)}9e999`, end]
   }

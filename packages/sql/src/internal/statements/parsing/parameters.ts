@@ -27,7 +27,8 @@ export class Numbering {
   next(sql: string, tokens: Tokens): { readonly sql: string; readonly slots: ReadonlyArray<Slot> } {
     const slots: Array<Slot> = []
     const numbers = new Map<string | number, number>()
-    let [text, from] = ["", tokens[0]?.start ?? 0]
+    let text = ""
+    let from = tokens[0]?.start ?? 0
     for (const { end, start, word } of tokens) {
       if (!isParameter(word)) continue
       const slot = this.#slotOf(sql.slice(start, end))

@@ -7,7 +7,8 @@
 import { scan } from "./scanner.ts"
 
 /** The maximum length of the redacted SQL, and how much of the original is scanned, in UTF-16 code units. */
-export const [maxLength, maxScanned] = [256, 8192] as const
+export const maxLength = 256
+export const maxScanned = 8192
 
 const ellipsis = "…"
 
@@ -46,7 +47,9 @@ const keywords = new Set([
 export const outline = (sql: string): string => {
   const text = startOf(sql)
   const words: Array<string> = []
-  let [isNameNext, isDone, previous] = [false, false, ""]
+  let isNameNext = false
+  let isDone = false
+  let previous = ""
   for (const { end, start, word } of scan(text)) {
     // Stop at the first string, because its end is unknown if the quotes are unbalanced.
     isDone ||= word.startsWith("'")
@@ -66,7 +69,8 @@ export const outline = (sql: string): string => {
 export const redact = (sql: string): string => {
   const text = startOf(sql)
   if (!resolved.has(scan(text).next().value?.word ?? "")) return outline(sql)
-  let [result, done] = ["", 0]
+  let result = ""
+  let done = 0
   for (const { end, start } of scan(text)) {
     if (start < done) continue
     const afterLiteral = endOfLiteral(text, start)

@@ -30,7 +30,8 @@ export class Savepoints<A> {
   observe(statement: Statement, current: A): { readonly verb: string; readonly saved: A } | undefined {
     const { control, resultDigest, sql } = statement
     if (control === undefined && kindOf(sql) !== "savepoint" || isDigestOfError(resultDigest)) return undefined
-    const [verb, name] = [tokensOf(sql)[0]?.word ?? "", control === undefined ? finalNameOf(sql) : undefined]
+    const verb = tokensOf(sql)[0]?.word ?? ""
+    const name = control === undefined ? finalNameOf(sql) : undefined
     if (verb === "begin" || verb === "savepoint") return void this.#open.push({ name, saved: current })
     const depth = this.#open.findLastIndex((each) => each.name === name)
     const target = this.#open[depth]
@@ -51,7 +52,8 @@ interface Nesting {
 }
 
 export const nestingOf = (statements: ReadonlyArray<Statement>): Nesting => {
-  const [rolledBack, releases] = [new Set<number>(), new Map<number, number>()]
+  const rolledBack = new Set<number>()
+  const releases = new Map<number, number>()
   const savepoints = new Savepoints<{ readonly start: number; from: number }>()
   for (const [at, statement] of statements.entries()) {
     const ended = savepoints.observe(statement, { start: at, from: at })

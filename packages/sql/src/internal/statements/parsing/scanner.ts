@@ -63,7 +63,9 @@ export const listAt = (
   open: number
 ): { readonly items: ReadonlyArray<ReadonlyArray<Token>>; readonly close: number } => {
   const items: Array<ReadonlyArray<Token>> = []
-  let [depth, start, at] = [0, open + 1, open + 1]
+  let depth = 0
+  let start = open + 1
+  let at = open + 1
   for (; at < tokens.length; at++) {
     const word = tokens[at]?.word
     if (word === "(") depth++

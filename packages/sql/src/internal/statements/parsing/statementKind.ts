@@ -59,7 +59,8 @@ const find = (sql: string): StatementKind => {
 
 /** Memoizes a function of a SQL string. Long strings are rare and are not cached. */
 export const memoize = <A>(find: (sql: string) => A): (sql: string) => A => {
-  const [maxEntries, maxLength] = [1000, 10_000]
+  const maxEntries = 1000
+  const maxLength = 10_000
   const cache = new Map<string, A>()
   return (sql) => {
     const before = cache.get(sql)

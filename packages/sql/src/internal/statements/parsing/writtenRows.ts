@@ -107,7 +107,8 @@ export const testedColumnsOf = ({ assignments, conditions }: Clauses): ReadonlyA
 /** Whether an upper bound has fallen, so that `later` may select fewer rows. */
 export const narrows = (earlier: Clauses, later: Clauses): boolean =>
   earlier.conditions.some((term, at) => {
-    const [before, after] = [upperBoundOf(term), upperBoundOf(later.conditions[at] ?? [])]
+    const before = upperBoundOf(term)
+    const after = upperBoundOf(later.conditions[at] ?? [])
     if (before === undefined || after === undefined) return false
     const numberOf = (text: string) => Number(text.replaceAll(" ", ""))
     return before.startsWith("'") ? after < before : numberOf(after) < numberOf(before)

@@ -104,7 +104,8 @@ const ResponseHead = Union([
 ])
 export type ResponseHead = typeof ResponseHead.Type
 
-const [magic, version] = [0xdc, 1] as const
+const magic = 0xdc
+const version = 1
 
 /**
  * The request header with which a client asks for keepalives, at an interval in milliseconds. A keepalive is a `0x00`

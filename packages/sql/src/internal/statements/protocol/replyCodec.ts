@@ -3,7 +3,8 @@ import type { Reply, ResultSet, Row, Value } from "./statement.ts"
 import { Reader, type Writer, written } from "./valueCodec.ts"
 
 /** Result set flags. */
-const [hasArrays, hasWritten] = [1, 2] as const
+const hasArrays = 1
+const hasWritten = 2
 
 /** Column names are written once, before the rows. */
 export const writeResultSet = (writer: Writer, { rows, written }: ResultSet): void => {
@@ -36,7 +37,9 @@ export const readResultSet = (reader: Reader): ResultSet => {
   return { rows, written: { changes: readNumber(reader), lastInsertRowid: readNumber(reader) } }
 }
 
-const [isSuccess, isRejection, isConflict] = [0, 1, 2] as const
+const isSuccess = 0
+const isRejection = 1
+const isConflict = 2
 
 export const encodeReply = (reply: Reply): Uint8Array =>
   written((writer) => {

@@ -4,7 +4,12 @@ import * as Text from "effect-raft/shared/Text"
 import { Buffer } from "node:buffer"
 import type { Value } from "./statement.ts"
 
-const [isNull, isInteger, isDouble, isBigInt, isText, isBytes] = [0, 1, 2, 3, 4, 5] as const
+const isNull = 0
+const isInteger = 1
+const isDouble = 2
+const isBigInt = 3
+const isText = 4
+const isBytes = 5
 
 /** Scratch space for encoding an eight-byte number. */
 const wide = new DataView(new ArrayBuffer(8))
@@ -100,7 +105,8 @@ export class Reader {
   }
 
   natural(): number {
-    let [value, scale] = [0, 1]
+    let value = 0
+    let scale = 1
     for (;;) {
       const next = this.byte()
       value += next % 128 * scale

@@ -143,8 +143,10 @@ export class CascadeGuard {
 
   /** Adds the guards to statements. `earlier` are the schema and savepoint statements of their transaction. */
   protect(requests: ReadonlyArray<Request>, definitions: ReadonlyArray<string>, earlier: ReadonlyArray<Observed>) {
-    const [schema, pragmas] = [this.#schemaOf(definitions), new KeyPragmas(earlier)]
-    const [steps, checks]: [Array<Request>, Array<Request>] = [[], []]
+    const schema = this.#schemaOf(definitions)
+    const pragmas = new KeyPragmas(earlier)
+    const steps: Array<Request> = []
+    const checks: Array<Request> = []
     const triggers = new Set<string>()
     let count = 0
     for (const [at, request] of requests.entries()) {

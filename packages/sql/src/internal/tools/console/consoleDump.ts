@@ -30,7 +30,8 @@ const columnOf = (database: DatabaseSync, sql: string, ...values: ReadonlyArray<
 
 /** Returns the statements that give a new virtual table the options and rows that it has in `database`. */
 const insertsOf = (database: DatabaseSync, name: string, definition: string): ReadonlyArray<string> => {
-  const [table, words] = [quote(name), tokensOf(definition).map(unquoted)]
+  const table = quote(name)
+  const words = tokensOf(definition).map(unquoted)
   const module = words[words.indexOf("using") + 1] ?? ""
   const option = (key: string) => words.find((_, at) => words[at - 2] === key && words[at - 1] === "=")
   const copy = (columns: ReadonlyArray<string>, from: string, source = columns) =>

@@ -13,7 +13,8 @@ export interface Item {
 
 export const split = (input: string): ReadonlyArray<Item> => {
   const items: Array<Item> = []
-  let [line, nextBreak] = [1, input.indexOf("\n")]
+  let line = 1
+  let nextBreak = input.indexOf("\n")
   const lineAt = (offset: number): number => {
     for (; nextBreak >= 0 && nextBreak < offset; nextBreak = input.indexOf("\n", nextBreak + 1)) line++
     return line

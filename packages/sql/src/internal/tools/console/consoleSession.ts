@@ -81,7 +81,7 @@ const emit = <E>(request: Request, { rows, written }: ResultSet, onRows: OnRows<
 /** Streams a query's rows to `onRows`. The member sends the column names as the first row. */
 const stream = Effect.fnUntraced(function*<E>(view: View, request: Request, onRows: OnRows<E>) {
   let columns: ReadonlyArray<string> = []
-  for (let [number, isLast] = [0, request.sql === noOp]; !isLast; number++) {
+  for (let number = 0, isLast = request.sql === noOp; !isLast; number++) {
     const chunk = yield* Effect.catch(view.chunk(request, number), Errors.unavailable)
     const rows = (yield* Errors.resultSetOf(chunk.outcome)).rows.map(valuesOf)
     if (number === 0) columns = rows.shift()?.map(String) ?? []
@@ -170,7 +170,8 @@ export class Session {
         if (kindOf(sql) === "savepoint") return yield* Errors.invalid("no transaction is open: run BEGIN first")
         return yield* this.#autocommit(sql, requests, onRows)
       }
-      const [{ transaction }, { checks, steps }] = [open, yield* this.#guarded(requests.map(withDistinctNames))]
+      const { transaction } = open
+      const { checks, steps } = yield* this.#guarded(requests.map(withDistinctNames))
       const executed = steps.length > 1 ? transaction.executeAtomically(steps) : transaction.executeAll(steps)
       const results = resultsOf(steps, yield* executed)
       open.checks.push(...checks)
@@ -253,7 +254,8 @@ export class Session {
 
   #guarded(steps: ReadonlyArray<Request>): Running<Guarded> {
     return Effect.gen({ self: this }, function*() {
-      const [guard, open] = [this.#ignoresForeignKeys ? undefined : this.#guard, this.#open]
+      const guard = this.#ignoresForeignKeys ? undefined : this.#guard
+      const open = this.#open
       if (guard === undefined || !steps.some((step) => guard.covers(step))) return { steps, checks: [] }
       const unsupported = whyUnsupported()
       if (unsupported !== undefined) return yield* Errors.invalid(unsupported)

@@ -12,7 +12,8 @@ import type { Failure } from "../../statements/backend.ts"
 import * as Operations from "../../statements/protocol/operations.ts"
 
 /** How long a request is retried after its first failure, and the delay between rounds, in milliseconds. */
-const [retryPeriod, retryDelay] = [10_000, 200] as const
+const retryPeriod = 10_000
+const retryDelay = 200
 
 /** The characters of a message per request. `requestPart` takes up to 1 MiB. */
 const uploadLength = 512 * 1024

@@ -47,7 +47,8 @@ const writeBackup = Effect.fnUntraced(function*(database: string, file: string, 
 export const importFile = Effect.fnUntraced(function*({ path, publish, step }: Workspace, source: string) {
   const unsupported = whyUnsupported()
   if (unsupported !== undefined) return yield* failed(unsupported)
-  const [database, backup] = [path("database"), path("backup")]
+  const database = path("database")
+  const backup = path("backup")
   const run = yield* startTasks(database)
   const ofSource = yield* step("copying the database", run("copySource", resolve(source), database), database)
   const warnings = yield* step("checking the database", run("checkCopy", database))

@@ -17,7 +17,8 @@ export const start = Effect.fnUntraced(function*<A>(
   onEntry: (index: number) => void = () => {}
 ): Effect.fn.Return<Call<A, SqlFileError>, SqlFileError, Scope> {
   const exited = Deferred.makeUnsafe<string>()
-  let [lastId, response] = [0, Deferred.makeUnsafe<never, SqlFileError>()]
+  let lastId = 0
+  let response = Deferred.makeUnsafe<never, SqlFileError>()
   const events: WorkerProcess.Events = {
     onMessage: (message) => {
       if (!("id" in message) || message.id !== lastId) return

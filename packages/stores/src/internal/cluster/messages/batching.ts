@@ -78,7 +78,7 @@ export const make = Effect.fnUntraced(function*<A, B, E>({ sizeOf, store }: Opti
    * tenth of the work per request.
    */
   const fillBatch = Effect.gen(function*() {
-    for (let [yields, count] = [0, 0]; yields < maxYields && count < waiting.length; yields++) {
+    for (let yields = 0, count = 0; yields < maxYields && count < waiting.length; yields++) {
       count = waiting.length
       yield* Effect.yieldNow
     }

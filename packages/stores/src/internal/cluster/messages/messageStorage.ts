@@ -147,7 +147,8 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const mailboxes = yield* Mailboxes
   const self = yield* LocalRunner
   const scope = yield* Effect.scope
-  const [localReads, claims] = [new LocalReads(self), new Claims()]
+  const localReads = new LocalReads(self)
+  const claims = new Claims()
   const storage = yield* MessageStorage.makeEncoded(yield* makeEncoded(options, localReads, claims))
   return MessageStorage.MessageStorage.of({
     ...storage,

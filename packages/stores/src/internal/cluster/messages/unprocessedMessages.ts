@@ -55,7 +55,8 @@ const unprocessedMessages = (options: Options): Encoded["unprocessedMessages"] =
   const { claims, localReads } = options
   const tryLocal = readLocal(options)
   return Effect.fnUntraced(function*(shards, now, { addresses, limit = null } = {}) {
-    const [time, claimed] = [yield* Monotonic.now, yield* Claimed]
+    const time = yield* Monotonic.now
+    const claimed = yield* Claimed
     const request = { shards, now, limit, addresses: addresses?.map(addressOf) ?? null, claimed: claims.at(time) }
     const { found, hasMore } = (yield* tryLocal(request)) ?? (yield* readFromLeader(options, request))
     for (const { envelope, place } of found) {

@@ -53,7 +53,8 @@ const fromMemory = Effect.fnUntraced(
     const maxAge = isBeforeReply
       ? lockExpiration
       : lockExpiration - 2 * (yield* renewalInterval(lockExpiration)) - gracePeriod
-    const [runner, now] = [nameOf(address), yield* readClocks]
+    const runner = nameOf(address)
+    const now = yield* readClocks
     const hasAll = shards.length > 0 && shards.every((shard) => locks.has(runner, shard, now, maxAge))
     return hasAll ? [...shards] : yield* Effect.never
   }

@@ -65,7 +65,9 @@ interface Search extends Omit<Payload<"Unread">, "claimed"> {
 /** The undelivered messages in these shards that are due, oldest first. */
 export const search = (state: MailboxesState, { addresses, isClaimed, limit, now, shards }: Search) => {
   const { delayed, ready } = deliveryQueueOf(state)
-  const [all, isWanted, maxCount] = [new Set(shards), isAmong(addresses), limit ?? Number.POSITIVE_INFINITY]
+  const all = new Set(shards)
+  const isWanted = isAmong(addresses)
+  const maxCount = limit ?? Number.POSITIVE_INFINITY
   const found: Array<Waiting> = []
   const take = (message: Waiting, limit: number): boolean => {
     if (found.length >= limit) return false

@@ -46,7 +46,8 @@ export const deleteFinished = (state: MailboxesState, request: Payload<"DeleteFi
  */
 const workflowRequestsOf = (state: MailboxesState, expired: Request, id: string): ReadonlyArray<string> => {
   if (!isOfWorkflow(expired)) return [id]
-  const [runs, others]: [Array<string>, Array<string>] = [[], []]
+  const runs: Array<string> = []
+  const others: Array<string> = []
   for (const each of idsOf(state, expired.entity, workflow, true)) {
     const request = find(state, each)
     if (request !== undefined) (isRun(request) ? runs : others).push(each)

@@ -15,7 +15,8 @@ export interface Boundaries {
 }
 
 /** The largest limits that are tested: the length of a string, and the size of a collection. */
-const [maxCharacters, maxElements] = [2 ** 20, 10_000]
+const maxCharacters = 2 ** 20
+const maxElements = 10_000
 
 /** How many samples are varied at each position of a payload, separately for each member of a union. */
 const samplesPerPath = 3

@@ -3,7 +3,8 @@ import type * as Random from "effect/Random"
 import { pick } from "./randomChoice.ts"
 
 /** The length of a long string whose schema has no limit, and the largest limit that is tried. */
-const [unlimitedLength, maxLength] = [1100, 10_000]
+const unlimitedLength = 1100
+const maxLength = 10_000
 
 /** Its characters are diverse, so that a pattern which rejects it does so before it can backtrack much. */
 const prose = "Ab, <é>  c-1. "

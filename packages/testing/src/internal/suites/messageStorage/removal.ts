@@ -10,7 +10,8 @@ const bob = address("User", "bob")
 export const removalCases = [
   storeCase("finds an address's requests by tag across shards, and clears them", function*({ fixtures, storage }) {
     const moved = address("User", "ann", 9)
-    const [plain, keyed] = [fixtures.plain(ann), fixtures.keyed(moved, "a")]
+    const plain = fixtures.plain(ann)
+    const keyed = fixtures.keyed(moved, "a")
     // Include the type `Users`, which must not match a lookup of `User`.
     const others = [fixtures.plain(bob), fixtures.plain(address("Users", "ann"))]
     yield* Effect.all([storage.saveRequest(plain), storage.saveRequest(keyed)])

@@ -56,7 +56,8 @@ export const ownership: Readonly<Record<string, Case>> = {
   }),
 
   "of the entries in a write are not changed": onLog(function*(storage) {
-    const [first, second] = [commands(10, 1, 3), commands(13, 1, 3)]
+    const first = commands(10, 1, 3)
+    const second = commands(13, 1, 3)
 
     yield* storage.write([write({ entries: first })])
     yield* storage.write.now?.([write({ entries: second })]) ?? storage.write([write({ entries: second })])

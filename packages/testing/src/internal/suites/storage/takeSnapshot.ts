@@ -155,7 +155,8 @@ export const stagingCases = <E>(makeDisk: MakeDisk<E>) =>
       Effect.gen(function*() {
         for (const index of [5, 6]) {
           const layer = yield* filled(makeDisk)
-          const [first, second] = [stateOf(1000, 1), stateOf(1000, 2)]
+          const first = stateOf(1000, 1)
+          const second = stateOf(1000, 2)
           const taking = (storage: Opened) =>
             Effect.andThen(storage.takeSnapshot(5, inChunks(first)), storage.takeSnapshot(index, inChunks(second)))
 

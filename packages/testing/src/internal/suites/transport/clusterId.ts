@@ -103,7 +103,8 @@ const checkCases = (on: Declare): void => {
         judged.push([by, id, isDialled])
         return undefined
       }
-      const [a, b] = [yield* stage.join("a", { judge: judge("a") }), yield* stage.join("b", { judge: judge("b") })]
+      const a = yield* stage.join("a", { judge: judge("a") })
+      const b = yield* stage.join("b", { judge: judge("b") })
       if (a.introduce === undefined) return lacks("introduce")
       yield* a.setMembers([yield* stage.member("b")])
 

@@ -34,7 +34,9 @@ export const dialling = (on: Declare): void => {
       yield* stage.join("b")
       const { dial } = yield* stage.join("client", { isClient: true })
       if (dial === undefined) return lacks("dial")
-      const [a, b, absent] = [yield* stage.member("a"), yield* stage.member("b"), yield* stage.member("nobody")]
+      const a = yield* stage.member("a")
+      const b = yield* stage.member("b")
+      const absent = yield* stage.member("nobody")
 
       const outcome = (contact: Contact) =>
         Effect.match(dial(contact), { onSuccess: () => "connected", onFailure: ({ reason }) => reason })

@@ -10,7 +10,9 @@ const fallbackWait = "3 seconds"
 
 /** Node a lists node b at an address where no node listens. Node b has no list, so only a can connect them. */
 const afterMove = Effect.fnUntraced(function*(stage: Stage) {
-  const [a, b, c] = [yield* stage.join("a"), yield* stage.join("b"), yield* stage.join("c")]
+  const a = yield* stage.join("a")
+  const b = yield* stage.join("b")
+  const c = yield* stage.join("c")
   const stale = { ...yield* stage.member("nobody"), id: "b" }
   const other = yield* stage.member("c")
   yield* a.setMembers([stale, other])

@@ -53,7 +53,8 @@ const canDropFields = (ast: AST): boolean => !isOpen(ast) && some(ast, ({ _tag }
 /** Conservative: whether the member `first` may drop fields from a value that also matches `later`. */
 const mayShadow = (first: AST, later: AST): boolean => {
   if (isOpen(later)) return true
-  const [one, other] = [structOf(first) ?? first, structOf(later) ?? later]
+  const one = structOf(first) ?? first
+  const other = structOf(later) ?? later
   if (one._tag === "Objects" && other._tag === "Objects") return !haveDiscriminant(one, other)
   return one._tag === other._tag && idOf(one) === idOf(other)
 }
@@ -97,7 +98,8 @@ const isInstanceType = (ast: AST): boolean => ast._tag === "Declaration" && !isO
 
 /** Conservative: whether a union may confuse two members, one of which is an instance type such as `Date`. */
 const mayConfuseTypes = (first: AST, later: AST): boolean => {
-  const [one, other] = [structOf(first) ?? first, structOf(later) ?? later]
+  const one = structOf(first) ?? first
+  const other = structOf(later) ?? later
   return (isInstanceType(first) || isInstanceType(later))
     && !(one._tag === "Objects" && other._tag === "Objects" && haveDiscriminant(one, other))
 }
@@ -369,7 +371,8 @@ const asConverted = (isSuspect: (ast: AST) => boolean): Expected => ([only, ...o
 /** Creates a `Finder` that runs a cheap test first, and uses `asConverted` only to confirm a loss. */
 const lossFinderOf = (isSuspect: (ast: AST) => boolean, options?: Partial<Counting>): Finder => {
   const counting = { isAtRisk: mayChangeMember(isSuspect), countsTags: true, ...options }
-  const [findMissing, findDropped] = [finderOf(counting), finderOf({ ...counting, expected: asConverted(isSuspect) })]
+  const findMissing = finderOf(counting)
+  const findDropped = finderOf({ ...counting, expected: asConverted(isSuspect) })
   return (...args) => findMissing(...args) === undefined ? undefined : findDropped(...args)
 }
 

@@ -98,7 +98,8 @@ export const checked = (
  */
 export const checkedDecoder = (schema: AnySchema, codec: Codec): Convert => {
   if (!isAmbiguous(schema.ast)) return codec.decode
-  const [{ decode }, json] = [checked(schema, codec, undefined, { checksTypes: true }), Schema.toCodecJson(schema)]
+  const { decode } = checked(schema, codec, undefined, { checksTypes: true })
+  const json = Schema.toCodecJson(schema)
   const decodeExactly = exactly(CompiledParsers.decoder(json))
   const encode = closestIn(schema, CompiledParsers.encoder(json), true)
   const textOf: Convert = (value) => JSON.stringify(encode(value))
@@ -163,7 +164,8 @@ const rejectingChangedValues = ({ ast }: AnySchema, { decode, encode }: Codec): 
 /** Creates the codec for values that are sent to another process. It throws a `SchemaError` or `LostField`. */
 export const make = (schema: AnySchema, derive: Derive = Schema.toCodecJson): Codec => {
   const derived = derive(schema)
-  const [encode, decode] = [CompiledParsers.encoder(derived), CompiledParsers.decoder(derived)]
+  const encode = CompiledParsers.encoder(derived)
+  const decode = CompiledParsers.decoder(derived)
   const best = mayLoseContent(schema.ast)
     ? { encode: selectingBest(schema.ast, encode), decode: selectingBest(SchemaAST.toEncoded(derived.ast), decode) }
     : { encode, decode }

@@ -42,7 +42,8 @@ export const checkedDecoder = (ast: SchemaAST.AST, { decode, encode }: Codec): C
   if (!someLinked(ast, isNumericRecord)) return decode
   const parsesStrings = hasJsonString(ast)
   return (json) => {
-    const [value, sent] = [decode(json), countConverted(json, parsesStrings)]
+    const value = decode(json)
+    const sent = countConverted(json, parsesStrings)
     if (sent.size === 0) return value
     const kept = countConverted(tryOr(() => encode(value), json), parsesStrings)
     for (const [key, count] of sent) if ((kept.get(key) ?? 0) < count) throw new TypeError(describeLoss(key))

@@ -23,7 +23,8 @@ const encodedPartsOf = (ast: AST): ReadonlyArray<AST> => membersOf(SchemaAST.toE
 
 /** A default that is written with `Schema.decodeTo` may have an encoded side of its own. */
 const haveSameJson = (one: AST, other: AST): boolean => {
-  const [parts, others] = [encodedPartsOf(one), encodedPartsOf(other)]
+  const parts = encodedPartsOf(one)
+  const others = encodedPartsOf(other)
   return parts.length === others.length && parts.every((part, index) => part === others[index])
 }
 

@@ -182,7 +182,8 @@ const ofFields = (ast: SchemaAST.Objects, target: Target): ((value: Fields) => F
 }
 
 const ofField = (signature: SchemaAST.PropertySignature, target: Target): Field | undefined => {
-  const [name, type] = [String(signature.name), withoutOptionalKey(signature.type) ?? signature.type]
+  const name = String(signature.name)
+  const type = withoutOptionalKey(signature.type) ?? signature.type
   // Effect recognizes its own types by keys that start with a tilde.
   if (name in Object.prototype || name.startsWith("~")) return undefined
   const convert = ofPresent(type, target)
@@ -227,7 +228,8 @@ const labelOf = (ast: AST): unknown =>
 
 /** A default that is written with `Schema.decodeTo` may have another type on each side. */
 const areAlike = (one: AST, other: AST): boolean => {
-  const [members, others] = [definedMembersOf(one), definedMembersOf(other)]
+  const members = definedMembersOf(one)
+  const others = definedMembersOf(other)
   return members.length === others.length && members.every((member, at) => {
     const twin = others[at]
     return twin?._tag === member._tag && hasCodecOf(member, twin) && labelOf(member) === labelOf(twin)

@@ -23,7 +23,8 @@ const guardOf = <A extends object>(sample: A) => {
 
 /** The variants of a type may share a prototype. */
 const variantOf = <A extends { readonly _tag: string }>(sample: A) => {
-  const [is, { _tag }] = [guardOf(sample), sample]
+  const is = guardOf(sample)
+  const { _tag } = sample
   return (value: unknown): value is A => is(value) && value._tag === _tag
 }
 

@@ -17,7 +17,8 @@ import { commitOnce, type Member } from "../deduplication.ts"
 const maxRejected = 10_000
 
 /** How long a member retries a commit, and the delay between attempts, in milliseconds. */
-const [retryTimeout, retryDelay] = [3000, 100] as const
+const retryTimeout = 3000
+const retryDelay = 100
 
 export const make = (member: Member): (transaction: Transaction) => Effect.Effect<Reply, Failure> => {
   const rejected = new Set<string>()

@@ -25,7 +25,8 @@ export const make = (
   /** Whether all commands whose changes may not have been reported yet are quiet. */
   let areQuiet = false
   if (pipeline !== undefined) {
-    const [{ isObserved }, subscriptions] = [pipeline, subscriptionsOf(reactivity)]
+    const { isObserved } = pipeline
+    const subscriptions = subscriptionsOf(reactivity)
     const hasOnlyQueues = () => !feed.isAwaited && [...subscriptions.values()].reduce((a, b) => a + b, 0) === queues
     pipeline.isObserved = (command) => !(queues > 0 && isQuiet(command) && hasOnlyQueues()) && isObserved(command)
   }

@@ -19,7 +19,8 @@ import type { FileHealth } from "../fileHealth.ts"
 import { TimeSlices } from "./timeSlices.ts"
 
 /** The limits of the tracked SQL strings: their number, and the length of each. */
-const [maxTracked, maxSqlLength] = [1000, 1000] as const
+const maxTracked = 1000
+const maxSqlLength = 1000
 
 /** A query gets its admission check after this many successful runs in a reader. */
 const runsBeforeVerdict = 8
@@ -121,7 +122,8 @@ export class InlineReads {
 
   #judge(sql: string, tracked: Tracked): void {
     const { fork, judge, now } = this.#options
-    const [measured, start] = [this.#measured, now()]
+    const measured = this.#measured
+    const start = now()
     this.#nextVerdictAt = Number.POSITIVE_INFINITY
     fork(Effect.map(judge(sql, measured), (verdict) => {
       tracked.isAdmitted = verdict.isAdmitted

@@ -21,7 +21,8 @@ import { atomically, type Connection, undo } from "../atomicWrite.ts"
 export const clearCaches = (connection: Connection): void => atomically(connection, () => connection.control(undo))
 
 /** `SQLITE_CORRUPT` and `SQLITE_CORRUPT_VTAB`. */
-const [corrupt, mismatch] = [11, 267] as const
+const corrupt = 11
+const mismatch = 267
 
 /** `ORDER BY rank` runs a nested statement, which reports a stale index with the code of a corrupt file. */
 export const mayBeStaleRank = (error: unknown): boolean => errcodeOf(error) === corrupt

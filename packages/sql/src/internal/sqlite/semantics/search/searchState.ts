@@ -19,7 +19,8 @@ interface Verdict {
 }
 
 /** The limits of the cached SQL strings: their number, and their total length. */
-const [maxCached, maxCachedLength] = [500, 5_000_000] as const
+const maxCached = 500
+const maxCachedLength = 5_000_000
 
 /** The functions that take a cursor ID as their first argument. */
 const auxiliary = /^(?:bm25|highlight|snippet|fts5_get_locale)\(/

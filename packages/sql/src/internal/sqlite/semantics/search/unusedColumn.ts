@@ -32,7 +32,8 @@ export const isUnused = (program: Bytecode, address: number): boolean => {
   const end = program.findIndex(({ opcode }, at) =>
     at > address && !/^(?:V?Column|(?:Idx)?Rowid|RealAffinity)$/.test(String(opcode))
   )
-  const [record, insert] = [program[end], program[end + 1]]
+  const record = program[end]
+  const insert = program[end + 1]
   if (record?.["opcode"] !== "MakeRecord" || insert?.["opcode"] !== "SorterInsert") return false
   const field = Number(program[address]?.["p3"]) - Number(record["p1"])
   const output = program.find(({ opcode, p1 }) => opcode === "SorterData" && p1 === insert["p1"])?.["p3"]

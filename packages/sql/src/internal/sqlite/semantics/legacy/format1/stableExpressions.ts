@@ -14,7 +14,9 @@ type Tokens = ReadonlyArray<Token>
 const maxDepth = 32
 
 /** The limits that keep a sum below 2^53, where `REAL` arithmetic is exact. */
-const [maxTerms, smallConstant, smallFactor] = [16, /^\d[\d*]{0,13}$/, /^(?:\*(?:[1-9]\d{0,2}|1000))?$/] as const
+const maxTerms = 16
+const smallConstant = /^\d[\d*]{0,13}$/
+const smallFactor = /^(?:\*(?:[1-9]\d{0,2}|1000))?$/
 
 const comparisons = ["=", "<", ">", "!", "is", "not", "between", "and"]
 
@@ -26,7 +28,8 @@ const isCall = (tokens: Tokens, at: number, name: string): boolean =>
 /** Splits at the separators that are outside parentheses. */
 const split = (tokens: Tokens, separators: ReadonlyArray<string>): ReadonlyArray<Tokens> => {
   const parts: Array<Tokens> = []
-  let [depth, start] = [0, 0]
+  let depth = 0
+  let start = 0
   for (const [at, { word }] of tokens.entries()) {
     depth += Number(word === "(") - Number(word === ")")
     if (depth > 0 || !separators.includes(word)) continue
