@@ -29,7 +29,7 @@ const systemFunctions = ["setTimeout", "setInterval", "fetch"]
 const declaration = /^(it|test|describe)\b/
 
 /** This fixture sleeps only to pause virtual time during file I/O, so no result depends on how long it sleeps. */
-const virtualTime = "packages/raft/test/fixtures/VirtualTime.ts"
+const virtualTime = "test/fixtures/VirtualTime.ts"
 
 /** Finds real time, sockets, processes and timeouts in what `pnpm test` runs, including the fixtures it imports. */
 export const nondeterministicUnitTests = (modules: Modules): ReadonlyArray<Violation> => {

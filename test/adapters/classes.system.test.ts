@@ -6,7 +6,7 @@ import { ConfigProvider, Context, Effect, Layer, Schema } from "effect"
 import { MemoryNetwork, MemoryStorage, Operator, Part, Raft, Replicated, StateMachine } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
-import { temporaryDirectory } from "../../packages/storage/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 
 /** Forwards each member of `inner` to the object that `innerOf` finds through `this`. */
 const forward = <Self extends object>(target: Self, inner: object, innerOf: (self: Self) => object) => {

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { HashMap, Option, type SchemaAST } from "effect"
 import { inspect } from "node:util"
 import { type Check, make } from "../../packages/raft/src/internal/state/legacy/stateCheck.ts"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { type Random, randomOf, schemaOf, valueOf } from "./RandomStates.ts"
 
 /** The previous state for a check of the whole state. */

@@ -8,7 +8,7 @@ import { Effect, Logger, Schema, Stream } from "effect"
 import * as Current from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
 import { inspect } from "node:util"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { importModule, partnersSince } from "../released/Release.ts"
 import { randomOf, schemaOf, valueOf } from "./RandomStates.ts"
 

@@ -4,8 +4,8 @@
  */
 import { assert, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import { isComplete } from "../fixtures/completeRun.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { edits } from "./edits.ts"
 import { rollOut } from "./rollout.ts"
 

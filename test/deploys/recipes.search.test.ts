@@ -8,7 +8,7 @@ import { Context, Effect, Fiber, Layer, Random } from "effect"
 import { Replicated, Transport } from "effect-raft"
 import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import * as Members from "./Members.ts"
 
 type Client = Readonly<Record<string, (payload?: object) => Effect.Effect<unknown, Replicated.RequestError>>>

@@ -10,7 +10,7 @@ import { Jobs } from "../../examples/jobs/src/Jobs.ts"
 import { Kv } from "../../examples/kv/src/Kv.ts"
 import * as Maelstrom from "../../examples/maelstrom/src/Kv.ts"
 import { Seats } from "../../examples/nemesis/src/Seats.ts"
-import { temporaryDirectory } from "../../packages/storage/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 
 const transport = Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())
 

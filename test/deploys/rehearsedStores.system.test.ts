@@ -6,7 +6,7 @@ import { Effect, Layer, Logger, Schema } from "effect"
 import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { Counter } from "../../examples/counter/src/Counter.ts"
-import { temporaryDirectory } from "../../packages/storage/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 
 const transport = Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())
 const edited = Counter.toLayer(0, { Add: (total) => [total + 1, total + 1], Total: (total) => total })

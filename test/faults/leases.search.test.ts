@@ -4,8 +4,8 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Layer, Option, Random } from "effect"
 import { Locks } from "../../packages/raft/test/fixtures/Locks.ts"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import { SkewedClock } from "../../packages/testing/src/internal/simulation/skewedClock.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 
 /** A lock granted to a client. Both timestamps are in true time, which no node can observe. */
 interface Lease {

@@ -3,7 +3,7 @@ import { assert, describe, it, vi } from "@effect/vitest"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { type DriverClass, DriverCluster } from "./DriverCluster.ts"
 
 const page = readFileSync(new URL("../../docs/guide/custom-driver.md", import.meta.url), "utf8")

@@ -6,7 +6,7 @@ import { Effect, Stream } from "effect"
 import * as Bytes from "effect-raft/shared/Bytes"
 import { crc32 } from "effect-raft/shared/Checksum"
 import * as StateMachine from "effect-raft/StateMachine"
-import type { SeededRandom } from "../../packages/raft/test/fixtures/SeededRandom.ts"
+import type { SeededRandom } from "../fixtures/SeededRandom.ts"
 
 export type Values = Map<number, Uint8Array>
 

@@ -8,9 +8,9 @@ import { Storage, type StorageError } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import { join } from "node:path"
-import type { SeededRandom } from "../../packages/raft/test/fixtures/SeededRandom.ts"
-import { temporaryDirectory } from "../../packages/storage/test/temporaryDirectory.ts"
 import { busyMachine } from "../fixtures/busyMachine.ts"
+import type { SeededRandom } from "../fixtures/SeededRandom.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { Overwriter } from "./Overwriter.ts"
 
 export const storages = {

@@ -12,9 +12,9 @@ import { existsSync, mkdirSync, readdirSync, renameSync, statSync, writeFileSync
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { corruptLeaf, createDocs } from "../../packages/sql/test/internal/sqlite/files/corruption.ts"
-import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { programOf } from "../fixtures/programs.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { leaderOf, type Member, start, until } from "./Processes.ts"
 import { withSql, writes } from "./Services.ts"
 

@@ -5,9 +5,9 @@ import { Locks, Replicated } from "effect-raft"
 import { TestClock } from "effect/testing"
 import { exportGauges } from "../../packages/raft/src/internal/work/workGauges.ts"
 import { recordRun } from "../../packages/raft/src/internal/work/workMetrics.ts"
-import * as TestNodes from "../../packages/raft/test/clusters/TestNodes.ts"
 import * as MixedCluster from "../../packages/raft/test/internal/parts/MixedCluster.ts"
 import { startMember } from "../../packages/sql/test/singleMember.ts"
+import * as TestNodes from "../fixtures/TestNodes.ts"
 
 /** The metrics output of a cluster that is set up to export every metric. */
 export const printed = Effect.gen(function*() {

@@ -10,10 +10,10 @@ import * as Replicated from "effect-raft/Replicated"
 import { Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import { readFileSync } from "node:fs"
-import * as TestNodes from "../../packages/raft/test/clusters/TestNodes.ts"
 import * as TypedCluster from "../../packages/raft/test/clusters/TypedCluster.ts"
 import { Authority } from "../../packages/transport/test/Certificates.ts"
 import { startNodeM } from "../../packages/transport/test/loneNode.ts"
+import * as TestNodes from "../fixtures/TestNodes.ts"
 
 const { bytes, result, seeded } = TestNodes
 

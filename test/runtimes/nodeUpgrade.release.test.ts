@@ -5,7 +5,7 @@ import { execFile } from "node:child_process"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import * as Binaries from "./binaries.ts"
 
 const run = (node: string, program: string, ...args: ReadonlyArray<string>) =>

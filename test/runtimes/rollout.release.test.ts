@@ -4,8 +4,8 @@ import { Effect, Fiber, FiberSet, Option, Schedule } from "effect"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
-import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import * as Binaries from "./binaries.ts"
 
 const ids = ["n1", "n2", "n3"]

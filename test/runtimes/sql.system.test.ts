@@ -8,8 +8,8 @@ import { execFile } from "node:child_process"
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { promisify } from "node:util"
-import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { ifComplete } from "../fixtures/completeRun.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import * as Binaries from "./binaries.ts"
 
 const sqlPackage = join(import.meta.dirname, "../../packages/sql")

@@ -6,7 +6,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Equal, Logger } from "effect"
 import { join } from "node:path"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { importProgram, latest, type Release, versions } from "../released/Release.ts"
 import { pick, type Random, randomOf } from "./Generated.ts"
 import * as Current from "./Lockstep.ts"

@@ -6,7 +6,7 @@ import { assert, it } from "@effect/vitest"
 import { execFile } from "node:child_process"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { copyPrograms } from "../released/Release.ts"
 import type { Step } from "./Replica.ts"
 

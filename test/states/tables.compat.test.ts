@@ -5,7 +5,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { join } from "node:path"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { importProgram } from "../released/Release.ts"
 import * as Current from "./Tables.ts"
 

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Chunk, Effect, identity, Logger, Option, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { cases } from "./Classes.ts"
 import { classes, generate, type Generated, observe, randomOf } from "./Generated.ts"
 

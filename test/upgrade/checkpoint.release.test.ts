@@ -5,7 +5,7 @@ import { execFile } from "node:child_process"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { copyPrograms } from "../released/Release.ts"
 
 const current = join(import.meta.dirname, "Billing.ts")

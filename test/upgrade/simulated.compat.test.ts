@@ -6,9 +6,9 @@ import * as Nemesis from "@effect-raft/testing/Nemesis"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { join } from "node:path"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import * as Lists from "../../packages/testing/test/Lists.ts"
 import * as RunCounts from "../../packages/testing/test/RunCounts.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { importProgram, partnersSince, root } from "../released/Release.ts"
 
 /** The versions that support remote clients. */

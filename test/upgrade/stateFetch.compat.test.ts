@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, Schedule } from "effect"
 import { join } from "node:path"
-import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { importProgram, partnersSince } from "../released/Release.ts"
 import * as Current from "./PartsNode.ts"
 

@@ -8,8 +8,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Random, Schema } from "effect"
 import type * as Replicated from "effect-raft/Replicated"
 import { KeyValueStore, PersistedQueue } from "effect/persistence"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import * as RunCounts from "../../packages/testing/test/RunCounts.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { importModule, partnersSince, type Release } from "../released/Release.ts"
 
 const kinds = [...Nemesis.all.filter((kind) => kind !== Nemesis.lostDisk && kind !== Nemesis.turnover), Nemesis.upgrade]

@@ -5,7 +5,7 @@
  * to the crash.
  */
 import { assert, describe, it } from "@effect/vitest"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { broken } from "./Broken.ts"
 import * as Plan from "./Plan.ts"
 import { isViolation, type Report, run } from "./Run.ts"

@@ -3,7 +3,7 @@
  * and clock drift. `pnpm simulate` runs more seeds.
  */
 import { assert, describe, it } from "@effect/vitest"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import * as Plan from "./Plan.ts"
 import { isViolation, type Report, run } from "./Run.ts"
 import { shrink } from "./Shrink.ts"

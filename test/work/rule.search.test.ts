@@ -4,8 +4,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Cause, Clock, Duration, Effect, Fiber, Layer, Logger } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
 import { once } from "node:events"
-import * as Seeds from "../../packages/raft/test/fixtures/Seeds.ts"
 import { sampleOf } from "../fixtures/completeRun.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import { type Kind, kinds, type Services, type Worker } from "./Kinds.ts"
 
 interface Run {

@@ -5,7 +5,7 @@ import { Effect, Layer } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { temporaryDirectory } from "../../../packages/storage/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { AuditLog } from "../src/AuditLog.ts"
 import * as AuditNode from "../src/AuditNode.ts"
 

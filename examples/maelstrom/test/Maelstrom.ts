@@ -7,8 +7,8 @@
  */
 import { Data, Effect, Option, type Scope } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
-import { SeededRandom } from "../../../packages/raft/test/fixtures/SeededRandom.ts"
 import { programOf } from "../../../test/fixtures/programs.ts"
+import { SeededRandom } from "../../../test/fixtures/SeededRandom.ts"
 import { Lines } from "../src/Lines.ts"
 import * as Message from "../src/Message.ts"
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { SeededRandom } from "../../../packages/raft/test/fixtures/SeededRandom.ts"
+import { SeededRandom } from "../../../test/fixtures/SeededRandom.ts"
 import * as Json from "../src/Json.ts"
 import { Lines } from "../src/Lines.ts"
 import * as Message from "../src/Message.ts"

@@ -10,7 +10,7 @@ import { Socket } from "effect/socket"
 import { TestConsole } from "effect/testing"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
-import { temporaryDirectory } from "../../sql/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 
 const transportWith = (options: Partial<SocketTransport.Options> = {}) =>
   SocketTransport.layer({ secret: Redacted.make("what every node knows"), connect: Socket.makeWebSocket, ...options })

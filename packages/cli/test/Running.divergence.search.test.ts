@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Replicated } from "effect-raft"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../raft/test/clusters/TestNodes.ts"
+import * as TestNodes from "../../../test/fixtures/TestNodes.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
 class Sum extends Replicated.Service<Sum>()("test/Sum", {

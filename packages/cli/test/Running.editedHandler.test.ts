@@ -5,7 +5,7 @@ import { Raft, Replicated } from "effect-raft"
 import { Unreachable } from "effect-raft/RaftError"
 import type { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../raft/test/clusters/TestNodes.ts"
+import * as TestNodes from "../../../test/fixtures/TestNodes.ts"
 import * as Wait from "../src/internal/diagnostics/wait.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 

@@ -5,7 +5,7 @@ import { ConfigProvider, Effect, Layer, Option, References } from "effect"
 import { Transport } from "effect-raft/Transport"
 import * as Stdio from "effect/Stdio"
 import { TestConsole, TestTerminal } from "effect/testing"
-import * as TestNodes from "../../raft/test/clusters/TestNodes.ts"
+import * as TestNodes from "../../../test/fixtures/TestNodes.ts"
 import * as Connect from "../src/internal/connection/connect.ts"
 
 /** Makes elections deterministic, and disables logging so that only command output is captured. */

@@ -12,7 +12,7 @@ import { join } from "node:path"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { programOf } from "../../../test/fixtures/programs.ts"
-import { temporaryDirectory } from "../../storage/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 
 const threePeers = Effect.map(freePorts(3), (ports) => {
   const members = ports.map((port, at) => ({ id: `app-${at}`, address: `127.0.0.1:${port}` }))

@@ -10,7 +10,7 @@ import { SqlClient } from "effect/sql"
 import { join } from "node:path"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
-import { temporaryDirectory } from "../../storage/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 
 const day = 86_400_000
 

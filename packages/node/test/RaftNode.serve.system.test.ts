@@ -8,7 +8,7 @@ import { Storage } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
-import { temporaryDirectory } from "../../storage/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { count, custom, environment, node, transport, visit, Visits, warningsOf } from "./fixtures/Served.ts"
 
 const listen = "127.0.0.1:0"

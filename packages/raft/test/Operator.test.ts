@@ -8,7 +8,7 @@ import * as Operator from "effect-raft/Operator"
 import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "./clusters/TestNodes.ts"
+import * as TestNodes from "../../../test/fixtures/TestNodes.ts"
 
 const contacts = ["n1", "n2", "n3", "n4"].map((id) => ({ id, address: id }))
 

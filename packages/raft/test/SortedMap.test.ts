@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Equal, Hash, Option, Schema } from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
+import { SeededRandom } from "../../../test/fixtures/SeededRandom.ts"
 import { newEntries } from "../src/internal/sortedMap/mapDiff.ts"
-import { SeededRandom } from "./fixtures/SeededRandom.ts"
 
 const byKey = ([one]: readonly [number, unknown], [other]: readonly [number, unknown]) => one - other
 

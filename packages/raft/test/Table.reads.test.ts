@@ -1,9 +1,9 @@
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
 import { DateTime, Effect, Result, Schema } from "effect"
 import { type SortedMap, Table } from "effect-raft"
+import { SeededRandom } from "../../../test/fixtures/SeededRandom.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
 import { machineOf } from "./fixtures/DeclaredStates.ts"
-import { SeededRandom } from "./fixtures/SeededRandom.ts"
-import * as Seeds from "./fixtures/Seeds.ts"
 
 class Post extends Schema.Class<Post>("Post")({
   title: Schema.String,

@@ -1,9 +1,9 @@
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
 import { Effect, Equal, Hash, HashMap, Option, Result, Schema } from "effect"
 import { SortedMap, Table } from "effect-raft"
+import { SeededRandom } from "../../../test/fixtures/SeededRandom.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
 import { machineOf } from "./fixtures/DeclaredStates.ts"
-import { SeededRandom } from "./fixtures/SeededRandom.ts"
-import * as Seeds from "./fixtures/Seeds.ts"
 
 const Row = Schema.Struct({ tenant: Schema.String, hash: Schema.Int, until: Schema.NullOr(Schema.Int) })
 type Row = typeof Row.Type

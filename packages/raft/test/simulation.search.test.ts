@@ -3,9 +3,9 @@ import * as Models from "@effect-raft/testing/Models"
 import * as Simulation from "@effect-raft/testing/Simulation"
 import { assert, describe, it } from "@effect/vitest"
 import { Exit } from "effect"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
 import * as SimulatedChanges from "./clusters/SimulatedChanges.ts"
 import * as SimulatedCluster from "./clusters/SimulatedCluster.ts"
-import * as Seeds from "./fixtures/Seeds.ts"
 
 const options = (seed: number) => ({ seed, maxSteps: 5_000_000 })
 

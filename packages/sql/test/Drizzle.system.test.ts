@@ -11,8 +11,8 @@ import { SqlClient } from "effect/sql"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { inspect } from "node:util"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { backends } from "./backends.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 const users = sqliteTable("users", {
   id: integer().primaryKey({ autoIncrement: true }),

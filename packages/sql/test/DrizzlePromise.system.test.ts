@@ -8,11 +8,11 @@ import { MemoryNetwork } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { appendFileSync, cpSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { backends } from "./backends.ts"
 import * as schema from "./drizzleKit/schema.ts"
 import { members, start } from "./nodes.ts"
 import { startMember } from "./singleMember.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 type Database = Drizzle.Database<typeof schema>
 

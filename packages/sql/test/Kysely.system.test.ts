@@ -8,9 +8,9 @@ import { CamelCasePlugin, type Generated, Kysely, ParseJSONResultsPlugin, sql } 
 import { jsonArrayFrom, jsonBuildObject, jsonObjectFrom } from "kysely/helpers/sqlite"
 import { type Migration, Migrator } from "kysely/migration"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { backends } from "./backends.ts"
 import { startMember } from "./singleMember.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 interface Tables {
   accounts: { id: Generated<number>; ownerName: string; balance: number }

@@ -6,10 +6,10 @@ import { MemoryNetwork } from "effect-raft"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import * as PointInTime from "../src/PointInTime.ts"
 import { members, start } from "./nodes.ts"
 import { contentOf } from "./plainFiles.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 const eventually = <E>(condition: Effect.Effect<boolean, E>) =>
   Effect.repeat(Effect.delay(condition, 100), { until: (holds) => holds })

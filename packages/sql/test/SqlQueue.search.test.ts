@@ -6,7 +6,7 @@ import { Effect, Layer, Random, Schema } from "effect"
 import type { Raft } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
-import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
 
 const pause = (max: number) => Effect.flatMap(Random.nextIntBetween(1, max), Effect.sleep)
 

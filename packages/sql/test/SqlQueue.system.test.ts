@@ -8,11 +8,11 @@ import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
 import { join } from "node:path"
 import { vi } from "vitest"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { ApplyPipeline } from "../src/internal/workers/applyPipeline.ts"
 import { backends } from "./backends.ts"
 import { clientOf, serve } from "./route.ts"
 import { startMember } from "./singleMember.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 const queueOn = (sql: SqlClient.SqlClient) =>
   Effect.flatMap(

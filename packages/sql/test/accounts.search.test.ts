@@ -6,7 +6,7 @@ import { Effect, Random } from "effect"
 import type { Raft } from "effect-raft"
 import { Busy, type NotLeader, type Unknown } from "effect-raft/RaftError"
 import { SqlClient, type SqlError } from "effect/sql"
-import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
 import * as RunCounts from "../../testing/test/RunCounts.ts"
 
 /** A transfer, or a read if the amount is 0. */

@@ -5,13 +5,13 @@ import { Context, Effect, Layer } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, RaftConfig, Replicated } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { join } from "node:path"
-import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { maxCommandBytes, plainSqlite } from "./differential/plainSqlite.ts"
 import { firstDifference, generate, trace } from "./differential/programs.ts"
 import { repeatingProxy } from "./proxy.ts"
 import { clientOf, serve } from "./route.ts"
 import { startMember } from "./singleMember.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 const requestTimeout = 60_000
 const member = (file = ":memory:") => startMember({ file }, { maxCommandBytes, requestTimeout })

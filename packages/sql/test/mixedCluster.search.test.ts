@@ -6,7 +6,7 @@ import { Context, Effect, Layer, Random, Schema } from "effect"
 import { type Raft, Replicated } from "effect-raft"
 import { Busy, Unknown } from "effect-raft/RaftError"
 import { SqlClient, type SqlError } from "effect/sql"
-import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
 import * as RunCounts from "../../testing/test/RunCounts.ts"
 import * as SlowSum from "./SlowSum.ts"
 

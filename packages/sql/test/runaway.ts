@@ -6,8 +6,8 @@ import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { SqlClient, type SqlError } from "effect/sql"
 import { join } from "node:path"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { memberLayer } from "./memberLayer.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 /** A query that never ends if the SQL expression is true, and otherwise returns 1. */
 export const endlessIf = (condition: string): string =>

@@ -10,8 +10,8 @@ import { execFileSync } from "node:child_process"
 import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { unpack } from "../../../test/released/Release.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 import { identity, write } from "./workload.ts"
 
 const release = unpack("8e6ccef")

@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { all, assertRecovers, continueWriting, recorded } from "./recoveryChecks.ts"
 import { type CrashModel, powerLoss, randomCrashModel } from "./SimulatedDisk.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 /** The seed that determines which unsynced data survives. */
 const firstSeed = Seeds.first

@@ -1,10 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
-import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { perform, steps, writesUpTo } from "./LongWorkload.ts"
 import { assertRecovers, continueWriting, optionsOn, recorded } from "./recoveryChecks.ts"
 import { type Call, type Fault, powerLoss, randomCrashModel, SimulatedDisk } from "./SimulatedDisk.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 import { live, reason, write } from "./workload.ts"
 
 /** A disk that fails once, on the call at `position`. */

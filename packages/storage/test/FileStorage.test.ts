@@ -3,7 +3,7 @@ import * as StorageTest from "@effect-raft/testing/StorageTest"
 import { Effect } from "effect"
 import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 
 StorageTest.suite("FileStorage", Effect.map(temporaryDirectory, (directory) => FileStorage.layer({ directory })))
 

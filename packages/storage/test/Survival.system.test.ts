@@ -10,7 +10,7 @@ import * as Raft from "effect-raft/Raft"
 import * as RaftConfig from "effect-raft/RaftConfig"
 import * as StateMachine from "effect-raft/StateMachine"
 import { join } from "node:path"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 
 const quiet = Effect.provideService(References.MinimumLogLevel, "None")
 

@@ -6,7 +6,7 @@ import { Context, Effect, Layer, Logger, Random } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, RaftConfig, StateMachine } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
 import { join } from "node:path"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 
 const [maxKeptBytes, batch] = [512 * 1024, 16 * 1024]
 const maxError = maxKeptBytes / 16 + 2.1 * batch

@@ -7,7 +7,7 @@ import { type Identity, type Loaded, Storage } from "effect-raft/Storage"
 import { copyFileSync, existsSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { identity } from "./workload.ts"
 
 /** A path in a new directory that is removed when the scope closes. */

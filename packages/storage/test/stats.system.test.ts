@@ -5,8 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { Storage } from "effect-raft/Storage"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { boundaryAt, entries } from "./LongWorkload.ts"
-import { temporaryDirectory } from "./temporaryDirectory.ts"
 import { identity, write } from "./workload.ts"
 
 const layers = {

@@ -7,7 +7,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Raft, RaftConfig, Replicated } from "effect-raft"
 import { Persistable, PersistedCache, PersistedQueue, Persistence, RateLimiter } from "effect/persistence"
-import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
 import * as Stores from "../src/index.ts"
 
 const disk = MemoryStorage.makeDisk()

@@ -8,7 +8,7 @@ import type { Model } from "@effect-raft/testing/Model"
 import * as Models from "@effect-raft/testing/Models"
 import type { Operation, Outcome } from "@effect-raft/testing/Operation"
 import { assert, describe, it } from "@effect/vitest"
-import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
 import { isLinearizable } from "./bruteForce.ts"
 import { makeRng, randomHistory, register, simulatedHistory, unknownHistory } from "./randomHistory.ts"
 

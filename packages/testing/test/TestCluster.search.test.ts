@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, HashMap, Option, Random, Schema } from "effect"
 import type { Membership } from "effect-raft/engine"
 import * as Replicated from "effect-raft/Replicated"
-import * as Seeds from "../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../test/fixtures/Seeds.ts"
 
 class Registers extends Replicated.Service<Registers>()("test/Registers", {
   state: Schema.HashMap(Schema.String, Schema.String),

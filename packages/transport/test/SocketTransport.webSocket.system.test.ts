@@ -12,10 +12,10 @@ import { Transport } from "effect-raft/Transport"
 import { Socket } from "effect/socket"
 import { once } from "node:events"
 import { connect } from "node:net"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { largeAppend, quiet, vote } from "./loneNode.ts"
 import { someHello } from "./RawPeer.ts"
 import { overWebSocket } from "./socketPlaces.ts"
-import { temporaryDirectory } from "./temporary.ts"
 
 const patient = { handshakeTimeout: "1 hour", idleTimeout: "1 hour" } as const
 

@@ -2,9 +2,9 @@ import * as TransportTest from "@effect-raft/testing/TransportTest"
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import { Effect, Redacted } from "effect"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { Authority } from "./Certificates.ts"
 import { freePort } from "./freePort.ts"
-import { temporaryDirectory } from "./temporary.ts"
 
 const tcp = Effect.map(freePort, (port) => `127.0.0.1:${port}`)
 

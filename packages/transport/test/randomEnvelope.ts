@@ -2,7 +2,7 @@
 import type { Log, Membership, Message } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import type { Envelope } from "effect-raft/Transport"
-import type { SeededRandom } from "../../raft/test/fixtures/SeededRandom.ts"
+import type { SeededRandom } from "../../../test/fixtures/SeededRandom.ts"
 
 const tags = [
   "RequestPreVote",

@@ -4,7 +4,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Random } from "effect"
-import * as Seeds from "../../../packages/raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../fixtures/Seeds.ts"
 import * as Members from "../Members.ts"
 import { columns, type Input } from "./columns.ts"
 import { changedLists, converted, correct, edited, mistakes, type Plant } from "./plants.ts"

@@ -6,10 +6,10 @@ import { fork, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
 import { effectRaft } from "../../../packages/cli/test/Directory.ts"
-import { temporaryDirectory } from "../../../packages/storage/test/temporaryDirectory.ts"
 import { busyMachine } from "../../fixtures/busyMachine.ts"
 import { freePorts } from "../../fixtures/freePorts.ts"
 import { programOf } from "../../fixtures/programs.ts"
+import { temporaryDirectory } from "../../fixtures/temporaryDirectory.ts"
 import type { Request, Settings } from "./ErasureMember.ts"
 
 export const ids = ["n1", "n2", "n3"]

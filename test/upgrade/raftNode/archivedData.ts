@@ -5,7 +5,7 @@ import { execFile } from "node:child_process"
 import { cpSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import { temporaryDirectory } from "../../../packages/sql/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../../fixtures/temporaryDirectory.ts"
 import { copyPrograms, partnersSince, type Release, unpack } from "../../released/Release.ts"
 
 export const archived = (release: Release, path: string): string => join(unpack(`${release}-disks`), path)

@@ -8,7 +8,7 @@ import { Storage, type StorageError } from "effect-raft/Storage"
 import { cpSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { temporaryDirectory } from "../../../storage/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../../test/fixtures/temporaryDirectory.ts"
 import { layerFiles, layoutOf } from "../../src/internal/dataDirectory.ts"
 import * as VolumeIdentity from "../../src/internal/volumeIdentity.ts"
 

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Raft } from "effect-raft"
-import * as TestNodes from "../../../raft/test/clusters/TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 import * as SoleMember from "../../src/internal/soleMember.ts"
 
 it.effect.each([

@@ -2,8 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Logger } from "effect"
 import { Transport } from "effect-raft/Transport"
-import * as TestNodes from "../../../raft/test/clusters/TestNodes.ts"
-import { temporaryDirectory } from "../../../storage/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../../test/fixtures/temporaryDirectory.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 import * as VolumeIdentity from "../../src/internal/volumeIdentity.ts"
 
 const peers = ["n1", "n2", "n3"].map(TestNodes.member)

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger, Option } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
-import { settle } from "../fixtures/VirtualTime.ts"
+import { settle } from "../../../../test/fixtures/VirtualTime.ts"
 
 it.effect("a try-lock that times out before the first election reports no postponed upgrade", () => {
   const members = ["n1", "n2"].map((id) => ({ id, address: id }))

@@ -5,8 +5,8 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import type * as Raft from "effect-raft/Raft"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../test/fixtures/VirtualTime.ts"
 import { Held, Locks } from "../fixtures/Locks.ts"
-import { settle } from "../fixtures/VirtualTime.ts"
 
 const ids = ["n1", "n2", "n3"]
 

@@ -8,8 +8,8 @@ import type * as Raft from "effect-raft/Raft"
 import { type Fatal, Unknown } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../test/fixtures/VirtualTime.ts"
 import * as TypedCluster from "../clusters/TypedCluster.ts"
-import { settle } from "../fixtures/VirtualTime.ts"
 
 class Orders extends Replicated.Service<Orders>()("app/Orders", {
   state: Schema.Struct({ count: Schema.Int, mails: Schema.Array(Schema.Int) }),

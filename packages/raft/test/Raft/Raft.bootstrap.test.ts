@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, StateMachine } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
-import { elapse, seeded } from "../clusters/TestNodes.ts"
+import { elapse, seeded } from "../../../../test/fixtures/TestNodes.ts"
 
 const machine = StateMachine.make({
   apply: () => undefined,

@@ -5,7 +5,7 @@ import * as Entries from "effect-raft/Entries"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, elapse, result, seeded } = TestNodes
 

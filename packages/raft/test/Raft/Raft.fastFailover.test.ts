@@ -7,7 +7,7 @@ import * as Raft from "effect-raft/Raft"
 import * as RaftConfig from "effect-raft/RaftConfig"
 import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
-import { pass, settle } from "../fixtures/VirtualTime.ts"
+import { pass, settle } from "../../../../test/fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

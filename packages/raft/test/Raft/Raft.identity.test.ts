@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Logger } from "effect"
 import { type Past, Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 const { member, result, seeded } = TestNodes
 

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, type Fiber } from "effect"
 import type { Busy, Fatal, MembershipError, NotLeader, TransferError, Unknown } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, member, seeded } = TestNodes
 

@@ -2,8 +2,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Option } from "effect"
 import type { Membership } from "effect-raft/engine"
 import { TestClock } from "effect/testing"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 import * as TestClients from "../clusters/TestClients.ts"
-import * as TestNodes from "../clusters/TestNodes.ts"
 
 const { bytes, elapse, member, result, seeded, until } = TestNodes
 

@@ -9,7 +9,7 @@ import * as Entries from "effect-raft/Entries"
 import type * as MemoryStorage from "effect-raft/MemoryStorage"
 import type { Storage } from "effect-raft/Storage"
 import { type Envelope, Transport } from "effect-raft/Transport"
-import * as TestNodes from "../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 /** Whether the disk has what the message promises, or has since moved to a later term. */
 const isDurable = (disk: MemoryStorage.MemoryDisk, id: string, to: string, message: Message.Message): boolean => {

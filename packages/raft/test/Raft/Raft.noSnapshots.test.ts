@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Part, Raft, Replicated, StateMachine } from "effect-raft"
 import { TestClock, TestConsole } from "effect/testing"
-import * as TestNodes from "../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, member, result, seeded } = TestNodes
 

@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../clusters/TestNodes.ts"
-import * as VirtualTime from "../fixtures/VirtualTime.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
+import * as VirtualTime from "../../../../test/fixtures/VirtualTime.ts"
 
 const { bytes, result, seeded } = TestNodes
 

@@ -1,7 +1,7 @@
 /** Tests a node with a slow disk while a quorum of other nodes has the entries on disk. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
-import * as TestNodes from "../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, elapse, seeded } = TestNodes
 

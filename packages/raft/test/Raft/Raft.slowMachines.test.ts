@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Option } from "effect"
 import type { StateMachine } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, elapse, result, seeded, until } = TestNodes
 

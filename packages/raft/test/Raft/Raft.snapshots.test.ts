@@ -5,8 +5,8 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as StateMachine from "effect-raft/StateMachine"
 import { Failed, type Storage, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 import * as SaveAndRestore from "../../src/internal/driver/snapshots/saveAndRestore.ts"
-import * as TestNodes from "../clusters/TestNodes.ts"
 import * as TypedNodes from "../clusters/TypedNodes.ts"
 
 const { bytes, result, seeded, until } = TestNodes

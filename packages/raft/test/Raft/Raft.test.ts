@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Exit, Fiber, Option, Stream } from "effect"
 import { Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, elapse, seeded } = TestNodes
 

@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 import * as TestClients from "../clusters/TestClients.ts"
-import * as TestNodes from "../clusters/TestNodes.ts"
 
 const { bytes, member, result, seeded } = TestNodes
 

@@ -4,7 +4,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "./TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 /** The running node that reports itself as leader in the highest term. */
 const newestLeader = Effect.fnUntraced(function*(nodes: TestNodes.TestNodes) {

@@ -3,7 +3,7 @@
  */
 import { Effect, Logger } from "effect"
 import type * as Replicated from "effect-raft/Replicated"
-import * as TestNodes from "./TestNodes.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 /** One version of any service. Each node selects a version when it starts. */
 export interface Version {

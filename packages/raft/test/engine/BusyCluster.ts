@@ -4,7 +4,7 @@
  * As in the driver, a node handles all pending inputs in one step, with disk and state machine completions first.
  */
 import { Engine, type Input, Membership, type Message, type Output, Settings, type State } from "effect-raft/engine"
-import { SeededRandom } from "../fixtures/SeededRandom.ts"
+import { SeededRandom } from "../../../../test/fixtures/SeededRandom.ts"
 
 /** Called before every step of a node. */
 export type Observe = (before: State.State, inputs: ReadonlyArray<Input.Input>) => void

@@ -2,9 +2,9 @@ import type * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import * as Walk from "@effect-raft/testing/Walk"
 import { assert, describe, it } from "@effect/vitest"
 import { type Input, Log, Membership, type State, Step } from "effect-raft/engine"
+import * as Seeds from "../../../../test/fixtures/Seeds.ts"
 import * as FastPath from "../../src/engine/FastPath.ts"
 import { append, node, receiveMessage } from "../fixtures/Nodes.ts"
-import * as Seeds from "../fixtures/Seeds.ts"
 import * as BusyCluster from "./BusyCluster.ts"
 
 const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>

@@ -2,8 +2,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../test/fixtures/temporaryDirectory.ts"
 import * as AlarmFile from "../../src/internal/alarmFile.ts"
-import { temporaryDirectory } from "../temporaryDirectory.ts"
 
 const keep = Effect.fnUntraced(function*(directory: string, record: object) {
   yield* (yield* AlarmFile.open(directory)).keep(JSON.stringify(record))

@@ -4,10 +4,10 @@ import { Config, ConfigProvider, Effect, Layer } from "effect"
 import { Storage } from "effect-raft"
 import { mkdirSync, readdirSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../test/fixtures/temporaryDirectory.ts"
 import { FileStorage } from "../../src/index.ts"
 import { configuredPath } from "../../src/internal/configuredPath.ts"
 import * as SqliteStorage from "../../src/SqliteStorage.ts"
-import { temporaryDirectory } from "../temporaryDirectory.ts"
 import { identity } from "../workload.ts"
 
 const configured = Config.String("PLACE")

@@ -6,9 +6,9 @@ import { Membership } from "effect-raft/engine"
 import { crc32 } from "effect-raft/shared/Checksum"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../test/fixtures/temporaryDirectory.ts"
 import { Disk } from "../../src/internal/disk/disk.ts"
 import type { File } from "../../src/internal/disk/file.ts"
-import { temporaryDirectory } from "../temporaryDirectory.ts"
 
 const mebibyte = 1024 * 1024
 const state = Buffer.alloc(3.5 * mebibyte, "the state of a node")

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
-import * as TestNodes from "../../../../raft/test/clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 import { temporary } from "../../Directory.ts"
 import * as RunningCluster from "../../RunningCluster.ts"
 

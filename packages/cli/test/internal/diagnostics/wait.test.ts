@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../../raft/test/clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 import * as MixedCluster from "../../../../raft/test/internal/parts/MixedCluster.ts"
 import * as Wait from "../../../src/internal/diagnostics/wait.ts"
 import * as RunningCluster from "../../RunningCluster.ts"

@@ -5,7 +5,7 @@ import { Raft } from "effect-raft"
 import { LastResort, LogPosition } from "effect-raft/engine"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../../raft/test/clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 import * as JoinAttempt from "../../../src/internal/autoMembership/joinAttempt.ts"
 import { JoinStage } from "../../../src/internal/autoMembership/joinStage.ts"
 

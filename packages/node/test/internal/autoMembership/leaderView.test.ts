@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../../raft/test/clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 import * as LeaderView from "../../../src/internal/autoMembership/leaderView.ts"
 
 const electionTimeout = 500

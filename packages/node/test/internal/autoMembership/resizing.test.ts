@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { Raft } from "effect-raft"
 import { listKey } from "effect-raft/shared/PeerList"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../../raft/test/clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 import * as Resizing from "../../../src/internal/autoMembership/resizing.ts"
 
 const electionTimeout = 500

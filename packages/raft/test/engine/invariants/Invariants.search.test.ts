@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, type Input, Invariants, Log, type Message, type Output, type State } from "effect-raft/engine"
+import { SeededRandom } from "../../../../../test/fixtures/SeededRandom.ts"
 import { append, timer } from "../../fixtures/Nodes.ts"
-import { SeededRandom } from "../../fixtures/SeededRandom.ts"
 import { brokenStates, brokenSteps, candidate, follower, implied, leader, write } from "../BrokenSteps.ts"
 import { walked } from "../WalkedSteps.ts"
 

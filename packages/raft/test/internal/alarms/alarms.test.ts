@@ -6,9 +6,9 @@ import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 import { Alarms } from "../../../src/internal/alarms/alarms.ts"
 import { OperatorStore } from "../../../src/internal/alarms/operatorStore.ts"
-import * as TestNodes from "../../clusters/TestNodes.ts"
 import * as TypedNodes from "../../clusters/TypedNodes.ts"
 
 const { seeded, until } = TestNodes

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { StateFiles } from "effect-raft/StateMachine"
-import * as TestNodes from "../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 
 const startWith = Effect.fnUntraced(function*(watch: StateFiles["watch"]) {
   const nodes = yield* TestNodes.make({

@@ -2,12 +2,12 @@
 import { assert, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
 import * as Text from "effect-raft/shared/Text"
+import { SeededRandom } from "../../../../../test/fixtures/SeededRandom.ts"
 import { CommandBuffer } from "../../../src/internal/commands/commandBuffer.ts"
 import { stamp } from "../../../src/internal/commands/entryFormat.ts"
 import * as Deduplicate from "../../../src/internal/commands/sessions/deduplicate.ts"
 import { SessionTable } from "../../../src/internal/commands/sessions/sessionTable.ts"
 import { PackedCommands } from "../../../src/internal/machine/packedCommands.ts"
-import { SeededRandom } from "../../fixtures/SeededRandom.ts"
 
 const characters = ["a", "7", "\"", "\u0001", "\u007f", "é", "語", "🙂", "\ud800", "x".repeat(100)]
 

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
+import { SeededRandom } from "../../../../../test/fixtures/SeededRandom.ts"
 import { decode, type EntryMetadata, rowOf, split, stamp, Writer } from "../../../src/internal/commands/entryFormat.ts"
-import { SeededRandom } from "../../fixtures/SeededRandom.ts"
 
 const numbers = [0, 1, 127, 128, 16_383, 16_384, 2 ** 32, Number.MAX_SAFE_INTEGER]
 

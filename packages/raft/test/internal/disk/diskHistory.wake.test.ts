@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { seeded } from "../../clusters/TestNodes.ts"
+import { seeded } from "../../../../../test/fixtures/TestNodes.ts"
 import * as MixedCluster from "../parts/MixedCluster.ts"
 import * as Bank from "./Bank.ts"
 

@@ -4,7 +4,7 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import * as Raft from "effect-raft/Raft"
-import * as Seeds from "../../fixtures/Seeds.ts"
+import * as Seeds from "../../../../../test/fixtures/Seeds.ts"
 import type * as Bank from "./Bank.ts"
 import { BankFleet, type Coverage } from "./BankFleet.ts"
 

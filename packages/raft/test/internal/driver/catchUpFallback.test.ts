@@ -4,7 +4,7 @@ import { Effect, Logger, Option } from "effect"
 import { noSnapshots } from "effect-raft/StateMachine"
 import { Corrupt, Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 
 const failures = {
   corrupt: Effect.fail(new StorageError({ reason: new Corrupt({ path: "disk", offset: 7, detail: "the cause" }) })),

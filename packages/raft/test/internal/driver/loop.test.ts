@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, seeded } = TestNodes
 

@@ -3,8 +3,8 @@ import { Effect } from "effect"
 import * as Text from "effect-raft/shared/Text"
 import * as StateMachine from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 import { ReplyDelivery } from "../../../src/internal/driver/replyDelivery.ts"
-import * as TestNodes from "../../clusters/TestNodes.ts"
 
 const { result, seeded } = TestNodes
 

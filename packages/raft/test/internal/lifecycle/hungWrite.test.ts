@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Latch } from "effect"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 
 it.effect.each([
   { config: { shutdownTimeout: 1000 }, timeout: 5000 },

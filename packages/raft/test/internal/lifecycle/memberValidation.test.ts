@@ -3,7 +3,7 @@ import { Context, Effect, Exit, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, StateMachine } from "effect-raft"
 import type { Membership } from "effect-raft/engine"
 import { Transport } from "effect-raft/Transport"
-import { elapse, seeded } from "../../clusters/TestNodes.ts"
+import { elapse, seeded } from "../../../../../test/fixtures/TestNodes.ts"
 
 const machine = StateMachine.make({
   apply: () => undefined,

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { Membership } from "effect-raft/engine"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { TestClock } from "effect/testing"
-import { member, seeded } from "../../clusters/TestNodes.ts"
+import { member, seeded } from "../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "../parts/FakePart.ts"
 import * as MixedCluster from "../parts/MixedCluster.ts"
 

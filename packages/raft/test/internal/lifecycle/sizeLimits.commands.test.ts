@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Logger, Option } from "effect"
 import { Storage } from "effect-raft/Storage"
 import { type Envelope, Transport } from "effect-raft/Transport"
-import * as TestNodes from "../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, result, seeded, until } = TestNodes
 

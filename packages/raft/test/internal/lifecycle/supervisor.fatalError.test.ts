@@ -9,7 +9,7 @@ import { Failed, Storage, StorageError } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import { vi } from "vitest"
-import * as TestNodes from "../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, seeded } = TestNodes
 

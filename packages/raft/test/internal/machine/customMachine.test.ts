@@ -5,8 +5,8 @@ import { Locks, MemoryNetwork, MemoryStorage, Part, Raft, RaftConfig, Replicated
 import * as BorrowedPayloads from "effect-raft/shared/BorrowedPayloads"
 import { Failed, Storage, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../../test/fixtures/VirtualTime.ts"
 import * as CustomMachine from "../../../src/internal/machine/customMachine.ts"
-import { settle } from "../../fixtures/VirtualTime.ts"
 
 type Machine = StateMachine.StateMachine["Service"]
 

@@ -5,12 +5,12 @@ import * as Entries from "effect-raft/Entries"
 import * as Replicated from "effect-raft/Replicated"
 import * as Text from "effect-raft/shared/Text"
 import type { StateMachine } from "effect-raft/StateMachine"
+import { SeededRandom } from "../../../../../test/fixtures/SeededRandom.ts"
 import { EngineClock } from "../../../src/internal/clocks/engineClock.ts"
 import { SessionStateMachine } from "../../../src/internal/commands/apply/sessionStateMachine.ts"
 import { SessionTable } from "../../../src/internal/commands/sessions/sessionTable.ts"
 import { fromStateMachine } from "../../../src/internal/hosting/publicBoundary.ts"
 import { noForwarding } from "../../fixtures/NoForwarding.ts"
-import { SeededRandom } from "../../fixtures/SeededRandom.ts"
 
 class Pair extends Replicated.Service<Pair>()("test/Pair", {
   state: Schema.Struct({ total: Schema.Int, note: Schema.String }),

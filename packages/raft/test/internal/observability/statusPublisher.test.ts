@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, result, seeded } = TestNodes
 

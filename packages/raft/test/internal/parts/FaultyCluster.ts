@@ -4,7 +4,7 @@ import { Effect, Random } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import type { Raft } from "effect-raft/Raft"
 import { TestClock } from "effect/testing"
-import { member } from "../../clusters/TestNodes.ts"
+import { member } from "../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "./FakePart.ts"
 import * as MixedCluster from "./MixedCluster.ts"
 

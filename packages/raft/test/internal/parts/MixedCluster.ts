@@ -8,7 +8,7 @@ import * as RaftConfig from "effect-raft/RaftConfig"
 import * as Replicated from "effect-raft/Replicated"
 import { Storage } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
-import { member, result, until } from "../../clusters/TestNodes.ts"
+import { member, result, until } from "../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "./FakePart.ts"
 
 export class Counter extends Replicated.Service<Counter>()("test/Counter", {

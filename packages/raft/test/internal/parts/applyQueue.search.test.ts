@@ -4,7 +4,7 @@ import { Context, Effect, Exit, Fiber, Metric, Stream } from "effect"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import { elapse, result, seeded } from "../../clusters/TestNodes.ts"
+import { elapse, result, seeded } from "../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "./FakePart.ts"
 import * as MixedCluster from "./MixedCluster.ts"
 

@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { LastResort } from "effect-raft/engine"
 import type { Raft } from "effect-raft/Raft"
 import { TestClock } from "effect/testing"
-import { member, seeded } from "../../clusters/TestNodes.ts"
+import { member, seeded } from "../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "./FakePart.ts"
 import * as MixedCluster from "./MixedCluster.ts"
 

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Fiber } from "effect"
 import * as Replicated from "effect-raft/Replicated"
-import { seeded } from "../../clusters/TestNodes.ts"
+import { seeded } from "../../../../../test/fixtures/TestNodes.ts"
 import * as OddCommands from "../../fixtures/OddCommands.ts"
 import * as MixedCluster from "./MixedCluster.ts"
 

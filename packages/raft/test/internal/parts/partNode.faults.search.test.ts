@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Random } from "effect"
 import type * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
-import * as Seeds from "../../fixtures/Seeds.ts"
+import * as Seeds from "../../../../../test/fixtures/Seeds.ts"
 import * as FakePart from "./FakePart.ts"
 import { Counter, counter } from "./MixedCluster.ts"
 

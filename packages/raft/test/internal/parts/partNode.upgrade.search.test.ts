@@ -8,7 +8,7 @@ import * as Replicated from "effect-raft/Replicated"
 import * as Text from "effect-raft/shared/Text"
 import { StateMachine } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
-import { member, result, seeded } from "../../clusters/TestNodes.ts"
+import { member, result, seeded } from "../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "./FakePart.ts"
 import * as MixedCluster from "./MixedCluster.ts"
 

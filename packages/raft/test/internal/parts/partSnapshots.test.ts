@@ -8,7 +8,7 @@ import * as SnapshotSections from "effect-raft/shared/SnapshotSections"
 import * as Text from "effect-raft/shared/Text"
 import { Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
-import { elapse, member, result, seeded } from "../../clusters/TestNodes.ts"
+import { elapse, member, result, seeded } from "../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "./FakePart.ts"
 import * as MixedCluster from "./MixedCluster.ts"
 

@@ -3,10 +3,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Cause, Context, Effect, Logger, Random, References, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
+import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
+import { settle } from "../../../../../test/fixtures/VirtualTime.ts"
 import { withGuardedLoggers } from "../../../src/internal/reporting/safeLoggers.ts"
-import * as TestNodes from "../../clusters/TestNodes.ts"
 import * as TypedCluster from "../../clusters/TypedCluster.ts"
-import { settle } from "../../fixtures/VirtualTime.ts"
 
 const full = Logger.make(() => {
   throw new Error("ENOSPC: no space left on device")

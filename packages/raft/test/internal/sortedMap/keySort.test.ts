@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
+import { SeededRandom } from "../../../../../test/fixtures/SeededRandom.ts"
 import { withoutPauses } from "../../../src/internal/primitives/withoutPauses.ts"
 import { compare, type Key } from "../../../src/internal/sortedMap/keyOrder.ts"
 import { orderOf, orderOfTuples, stepSize } from "../../../src/internal/sortedMap/keySort.ts"
 import { TupleList } from "../../../src/internal/sortedMap/tupleList.ts"
-import { SeededRandom } from "../../fixtures/SeededRandom.ts"
 
 const random = new SeededRandom(5)
 const oneOf = <A>(...choices: ReadonlyArray<A>): A => choices[random.between(0, 9999) % choices.length]!

@@ -1,4 +1,6 @@
 import { assert, it } from "@effect/vitest"
+import { SeededRandom } from "../../../../../test/fixtures/SeededRandom.ts"
+import * as Seeds from "../../../../../test/fixtures/Seeds.ts"
 import * as Btree from "../../../src/internal/sortedMap/btree.ts"
 import { compare, endOf, isSame, type Key } from "../../../src/internal/sortedMap/keyOrder.ts"
 import type { Bounds } from "../../../src/internal/sortedMap/walk.ts"
@@ -6,8 +8,6 @@ import * as IndexNode from "../../../src/internal/table/indexNode.ts"
 import * as IndexTree from "../../../src/internal/table/indexTree.ts"
 import { flatten, viewOf } from "../../../src/internal/table/indexView.ts"
 import { IndexWalk } from "../../../src/internal/table/indexWalk.ts"
-import { SeededRandom } from "../../fixtures/SeededRandom.ts"
-import * as Seeds from "../../fixtures/Seeds.ts"
 
 type Position = IndexNode.Position
 

@@ -1,8 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Schema } from "effect"
 import * as Table from "effect-raft/Table"
+import { SeededRandom } from "../../../../../test/fixtures/SeededRandom.ts"
 import { compare, type Key } from "../../../src/internal/sortedMap/keyOrder.ts"
-import { SeededRandom } from "../../fixtures/SeededRandom.ts"
 
 const Row = Schema.Struct({ group: Schema.Int, version: Schema.Int })
 const AnyKey: Schema.Codec<Key, Key> = Schema.Any

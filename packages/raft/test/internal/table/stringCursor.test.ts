@@ -1,11 +1,11 @@
 import { assert, it } from "@effect/vitest"
 import { Result, Schema } from "effect"
 import * as Base64Url from "effect/encoding/Base64Url"
+import { SeededRandom } from "../../../../../test/fixtures/SeededRandom.ts"
+import * as Seeds from "../../../../../test/fixtures/Seeds.ts"
 import { compare, type Key } from "../../../src/internal/sortedMap/keyOrder.ts"
 import { decode, encode } from "../../../src/internal/table/stringCursor.ts"
 import * as Table from "../../../src/Table.ts"
-import { SeededRandom } from "../../fixtures/SeededRandom.ts"
-import * as Seeds from "../../fixtures/Seeds.ts"
 
 const scalars = [
   0,

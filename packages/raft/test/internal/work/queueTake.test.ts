@@ -1,9 +1,9 @@
 /** How a worker settles the jobs that a store has claimed. */
 import { assert, it } from "@effect/vitest"
 import { Duration, Effect, Exit, Scope } from "effect"
+import { elapse } from "../../../../../test/fixtures/TestNodes.ts"
 import { type Take, takeOne } from "../../../src/internal/work/queueSupervisor.ts"
 import * as QueueTake from "../../../src/internal/work/queueTake.ts"
-import { elapse } from "../../clusters/TestNodes.ts"
 
 /** A queue that delivers these jobs, and waits one second per attempt before a retry. */
 const queueOf = (...jobs: Array<Partial<QueueTake.Claim>>) => {

@@ -3,12 +3,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { largestRowId } from "../../../src/internal/sqlite/catalog.ts"
 import { rejectionOf } from "../../../src/internal/sqlite/determinism/errorClassification.ts"
 import { ReadConnections } from "../../../src/internal/sqlite/readers/readConnections.ts"
 import { FileStore } from "../../../src/internal/sqlite/stores/fileStore.ts"
 import { OneDatabase, request, summarize } from "../../OneDatabase.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 const modules = [
   ["fts5(text)", "INSERT INTO v VALUES ('some words')", "SELECT count(*) AS n FROM v WHERE v MATCH 'words'"],

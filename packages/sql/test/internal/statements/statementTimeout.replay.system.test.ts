@@ -2,13 +2,13 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { OptimisticExecution } from "../../../src/internal/member/transactions/optimisticExecution.ts"
 import { Transaction } from "../../../src/internal/statements/backend.ts"
 import { StatementTimeout } from "../../../src/internal/statements/statementTimeout.ts"
 import * as Writer from "../../../src/internal/workers/writer.ts"
 import { request } from "../../OneDatabase.ts"
 import { endless } from "../../runaway.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 const insert = (count: number) =>
   `INSERT INTO t WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT ${count}) SELECT count(*) FROM c`

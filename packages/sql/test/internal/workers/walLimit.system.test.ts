@@ -4,11 +4,11 @@ import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { statSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { FileStore } from "../../../src/internal/sqlite/stores/fileStore.ts"
 import { maxWalBytes, WalLimit } from "../../../src/internal/workers/walLimit.ts"
 import { OneDatabase } from "../../OneDatabase.ts"
 import { startMember } from "../../singleMember.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 /** Starts a read of `duration` twice per `duration`. Returns the largest WAL and the longest wait. */
 const overlap = Effect.fnUntraced(function*(kind: "view" | "query", duration: number, hasEndlessView = false) {

@@ -2,8 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Stream } from "effect"
 import { MemoryNetwork } from "effect-raft"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { members, start } from "../../nodes.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 const cluster = Effect.gen(function*() {
   const directory = yield* temporaryDirectory

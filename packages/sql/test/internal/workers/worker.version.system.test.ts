@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 
 /** A node that loads another SQLite than its worker, as if a shared library had been upgraded since it started. */
 const node = `

@@ -3,8 +3,8 @@ import * as Effect from "effect/Effect"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { globSync } from "node:fs"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { loader } from "../../../src/internal/workers/workerLoader.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 it.effect("a worker that is killed leaves its modules in the compile cache", () =>
   Effect.gen(function*() {

@@ -5,9 +5,9 @@ import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { environmentOf } from "../../../src/internal/workers/workerCommand.ts"
 import { endless } from "../../runaway.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 const start = Effect.gen(function*() {
   const directory = yield* temporaryDirectory

@@ -4,8 +4,8 @@ import { execFileSync } from "node:child_process"
 import { readFileSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import type * as WorkerSources from "../../../src/internal/workers/workerSources.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 const source = new URL("../../../src/internal/workers/workerSources.ts", import.meta.url)
 

@@ -6,6 +6,7 @@ import { MemoryNetwork } from "effect-raft"
 import { totalmem } from "node:os"
 import { join } from "node:path"
 import { vi } from "vitest"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { encodeV2 } from "../../../src/internal/statements/protocol/commandCodec.ts"
 import { pack } from "../../../src/internal/statements/protocol/packedCommands.ts"
 import * as Writer from "../../../src/internal/workers/writer.ts"
@@ -13,7 +14,6 @@ import * as PointInTime from "../../../src/PointInTime.ts"
 import { members, start } from "../../nodes.ts"
 import { command, request } from "../../OneDatabase.ts"
 import { contentOf } from "../../plainFiles.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 /** Passes 100 MB of strings to a JavaScript function. */
 const large = `INSERT INTO t WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 10000)

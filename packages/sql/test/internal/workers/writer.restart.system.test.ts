@@ -6,12 +6,12 @@ import { execFile } from "node:child_process"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { encode } from "../../../src/internal/statements/protocol/commandCodec.ts"
 import { pack } from "../../../src/internal/statements/protocol/packedCommands.ts"
 import * as Writer from "../../../src/internal/workers/writer.ts"
 import { command, OneDatabase, request } from "../../OneDatabase.ts"
 import { cluster, endless } from "../../runaway.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 
 it.live("a new writer does not continue from a database that has lost commands", () =>
   Effect.gen(function*() {

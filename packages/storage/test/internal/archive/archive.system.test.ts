@@ -7,11 +7,11 @@ import * as Entries from "effect-raft/Entries"
 import { crc32 } from "effect-raft/shared/Checksum"
 import { linkSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { Disk } from "../../../src/internal/disk/disk.ts"
 import { FreeBytes } from "../../../src/internal/disk/diskMonitor.ts"
 import { failed } from "../../../src/internal/disk/file.ts"
 import { systemError } from "../../PatchedSystem.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 import { identity } from "../../workload.ts"
 
 const nothing = { hardState: undefined, truncateAfter: undefined, entries: undefined, boundary: undefined }

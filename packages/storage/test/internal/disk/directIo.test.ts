@@ -5,9 +5,9 @@ import { Failed, StorageError } from "effect-raft/Storage"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { DirectIo } from "../../../src/internal/disk/directIo.ts"
 import { limitWrites, patched } from "../../PatchedSystem.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 import { commands, live, open, states, write, writes } from "../../workload.ts"
 
 const failed = (path: string) => (cause: unknown, offset: number) =>

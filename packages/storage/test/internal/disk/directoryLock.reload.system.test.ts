@@ -6,7 +6,7 @@ import { Context, Effect, Exit, Layer, Logger, Schema, Scope } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as Replicated from "effect-raft/Replicated"
 import { join } from "node:path"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 
 class Counter extends Replicated.Service<Counter>()("test/Counter", {
   state: Schema.Int,

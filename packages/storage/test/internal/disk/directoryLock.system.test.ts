@@ -16,9 +16,9 @@ import {
   writeFileSync
 } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { isLocked } from "../../../src/internal/disk/lockFile.ts"
 import { kill, lastDurable, start, waitForLine } from "../../HolderProcess.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 import { live, open, reason } from "../../workload.ts"
 
 const disk = Layer.empty

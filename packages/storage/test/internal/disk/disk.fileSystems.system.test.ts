@@ -5,10 +5,10 @@ import { TestClock } from "effect/testing"
 import { execFileSync } from "node:child_process"
 import * as fs from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { codeOf, failed } from "../../../src/internal/disk/file.ts"
 import { retryWhileBusy } from "../../../src/internal/disk/windows.ts"
 import { limitWrites, patched, systemError } from "../../PatchedSystem.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 import { commands, live, open, reason, write } from "../../workload.ts"
 
 /** The real disk, with no calls replaced. */

@@ -5,9 +5,9 @@ import { Failed, StorageError } from "effect-raft/Storage"
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { isComplete } from "../../../../../test/fixtures/completeRun.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { Disk } from "../../../src/internal/disk/disk.ts"
 import type { File, OnEventLoop } from "../../../src/internal/disk/file.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 import {
   commands,
   diskWith,

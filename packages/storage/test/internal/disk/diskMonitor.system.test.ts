@@ -7,7 +7,7 @@ import * as Entries from "effect-raft/Entries"
 import type { Storage, StorageWrite } from "effect-raft/Storage"
 import { copyFileSync, mkdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { identity } from "../../workload.ts"
 
 const kinds = {

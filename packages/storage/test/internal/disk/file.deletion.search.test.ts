@@ -4,11 +4,11 @@ import { Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import { readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { failed } from "../../../src/internal/disk/file.ts"
 import { boundaryAt, chunksOf, entries, perform, snapshotOf, stateOf, textOf } from "../../LongWorkload.ts"
 import { optionsOn } from "../../recoveryChecks.ts"
 import { SimulatedDisk } from "../../SimulatedDisk.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 import { diskWith, filesWith, live, type Opened, states, write, writes } from "../../workload.ts"
 
 /** A real disk on which the test can block a read until it releases it. */

@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 
 it.effect("an idle process exits, even with an open database", () =>
   Effect.gen(function*() {

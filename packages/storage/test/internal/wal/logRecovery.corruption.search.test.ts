@@ -6,10 +6,10 @@ import { type Identity, type StorageWrite } from "effect-raft/Storage"
 import { statSync } from "node:fs"
 import { crc32 } from "node:zlib"
 import { ifComplete } from "../../../../../test/fixtures/completeRun.ts"
-import * as Seeds from "../../../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../../../test/fixtures/Seeds.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import * as SegmentHeader from "../../../src/internal/wal/segmentHeader.ts"
 import * as WalRecord from "../../../src/internal/wal/walRecord.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
 import {
   commands,
   headerSize,

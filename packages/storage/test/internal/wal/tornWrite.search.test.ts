@@ -2,8 +2,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
-import * as Seeds from "../../../../raft/test/fixtures/Seeds.ts"
-import { temporaryDirectory } from "../../temporaryDirectory.ts"
+import * as Seeds from "../../../../../test/fixtures/Seeds.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import {
   commands,
   headerSize,

@@ -3,7 +3,7 @@ import * as Nemesis from "@effect-raft/testing/Nemesis"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
-import * as Seeds from "../../../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../../../test/fixtures/Seeds.ts"
 import * as Lists from "../../Lists.ts"
 import * as RunCounts from "../../RunCounts.ts"
 

@@ -10,11 +10,11 @@ import { once } from "node:events"
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { createServer, type Socket } from "node:net"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { collectGarbage } from "../../../../raft/test/fixtures/collectGarbage.ts"
 import { freePort } from "../../freePort.ts"
 import { quiet, startNodeM, vote } from "../../loneNode.ts"
 import { connect } from "../../RawPeer.ts"
-import { temporaryDirectory } from "../../temporary.ts"
 
 /** Listens in a child process and kills it, which leaves a stale socket file. */
 const leaveStaleSocket = (path: string) =>

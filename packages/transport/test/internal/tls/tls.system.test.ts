@@ -7,11 +7,11 @@ import { TestClock } from "effect/testing"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as Tls from "node:tls"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { Authority } from "../../Certificates.ts"
 import { freePort } from "../../freePort.ts"
 import { quiet, startNodeM, vote } from "../../loneNode.ts"
 import { connect } from "../../RawPeer.ts"
-import { temporaryDirectory } from "../../temporary.ts"
 
 const authority = new Authority("test")
 

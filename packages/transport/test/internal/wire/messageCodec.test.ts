@@ -6,8 +6,8 @@ import { Result } from "effect"
 import { Membership, type Message } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import type { Envelope } from "effect-raft/Transport"
-import { SeededRandom } from "../../../../raft/test/fixtures/SeededRandom.ts"
-import * as Seeds from "../../../../raft/test/fixtures/Seeds.ts"
+import { SeededRandom } from "../../../../../test/fixtures/SeededRandom.ts"
+import * as Seeds from "../../../../../test/fixtures/Seeds.ts"
 import { randomEnvelope } from "../../randomEnvelope.ts"
 
 const seed = Seeds.first

@@ -5,8 +5,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { member, seeded } from "../../../../../../test/fixtures/TestNodes.ts"
 import { CopyMarks } from "../../../../src/internal/checks/divergence/copyMarks.ts"
-import { member, seeded } from "../../../clusters/TestNodes.ts"
 import * as FakePart from "../../parts/FakePart.ts"
 import * as MixedCluster from "../../parts/MixedCluster.ts"
 

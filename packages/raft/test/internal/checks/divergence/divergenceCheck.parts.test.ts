@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import { seeded } from "../../../clusters/TestNodes.ts"
+import { seeded } from "../../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "../../parts/FakePart.ts"
 import * as MixedCluster from "../../parts/MixedCluster.ts"
 

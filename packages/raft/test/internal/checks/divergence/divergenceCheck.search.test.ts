@@ -7,7 +7,7 @@ import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import * as TypedNodes from "../../../clusters/TypedNodes.ts"
 

@@ -6,7 +6,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Random } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import * as Seeds from "../../../fixtures/Seeds.ts"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import * as MixedCluster from "../../parts/MixedCluster.ts"
 
 const { run } = MixedCluster

@@ -1,8 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { elapse } from "../../../../../../test/fixtures/TestNodes.ts"
 import { HashProgress } from "../../../../src/internal/checks/divergence/hashProgress.ts"
 import { silenceTimeout } from "../../../../src/internal/machine/stateHolders.ts"
-import { elapse } from "../../../clusters/TestNodes.ts"
 
 it("a member is hashing until it reports that hash, or falls silent", () => {
   let now = 0

@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
+import { result } from "../../../../../../test/fixtures/TestNodes.ts"
 import { type Chunk, PeerSnapshots, type Source } from "../../../../src/internal/checks/repair/peerSnapshots.ts"
 import { crc32 } from "../../../../src/shared/Checksum.ts"
 import type { Notes } from "../../../../src/Transport.ts"
-import { result } from "../../../clusters/TestNodes.ts"
 
 const state = Uint8Array.of(1, 2)
 

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Random } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { TestClock } from "effect/testing"
-import { member, seeded } from "../../../clusters/TestNodes.ts"
+import { member, seeded } from "../../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "../../parts/FakePart.ts"
 import * as MixedCluster from "../../parts/MixedCluster.ts"
 

@@ -4,7 +4,7 @@ import { Clock, Effect, Exit, Fiber, Option } from "effect"
 import * as Text from "effect-raft/shared/Text"
 import * as StateMachine from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 
 const { elapse, result, seeded, until } = TestNodes
 

@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import type { NamedFiles } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
-import { seeded } from "../../../clusters/TestNodes.ts"
+import { seeded } from "../../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "../../parts/FakePart.ts"
 import * as MixedCluster from "../../parts/MixedCluster.ts"
 

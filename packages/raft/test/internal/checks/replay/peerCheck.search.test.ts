@@ -1,6 +1,7 @@
 /** A member with edited handlers waits for its peers however long a hash takes, and a healthy cluster always starts. */
 import { assert, describe } from "@effect/vitest"
 import { Effect, Random } from "effect"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import {
   Billing,
   boxed,
@@ -13,7 +14,6 @@ import {
   Total,
   withFee
 } from "../../../fixtures/EditedCluster.ts"
-import * as Seeds from "../../../fixtures/Seeds.ts"
 
 const witness = { members: { n3: { isWitness: true } } }
 

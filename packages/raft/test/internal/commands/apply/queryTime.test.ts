@@ -2,12 +2,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import type { State } from "../../../../src/engine/data/State.ts"
 import { QueryTime } from "../../../../src/internal/commands/apply/queryTime.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import * as Nodes from "../../../fixtures/Nodes.ts"
 import * as SetClock from "../../../fixtures/SetClock.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Seats extends Replicated.Service<Seats>()("app/Seats", {
   state: Schema.Finite,

@@ -2,10 +2,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Random, Result, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import { ChangeBuffer } from "../../../../src/internal/commands/changes/changeBuffer.ts"
 import { PackedCommands } from "../../../../src/internal/machine/packedCommands.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Full extends Schema.TaggedError<Full>()("Full", {}) {}
 

@@ -7,7 +7,7 @@ import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber, Random, Schema } from "effect"
 import { Raft, Replicated } from "effect-raft"
-import * as Seeds from "../../../fixtures/Seeds.ts"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 
 /** How far the date may be from the true one, in milliseconds. */
 const [maxEarly, maxLate] = [100, 1100]

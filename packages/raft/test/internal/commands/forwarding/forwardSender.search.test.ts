@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
 import * as Exit from "effect/Exit"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
 import {
   decode,
   encode,
@@ -19,7 +20,6 @@ import { SessionTable } from "../../../../src/internal/commands/sessions/session
 import { collectGarbage } from "../../../fixtures/collectGarbage.ts"
 import { leading } from "../../../fixtures/Nodes.ts"
 import { permissiveAdmission } from "../../../fixtures/PermissiveAdmission.ts"
-import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 const push = (forwarder: ForwardSender, payload: Uint8Array, receiver: Receiver): ForwardedCommand => {
   const command = { payload, receiver, isSent: false }

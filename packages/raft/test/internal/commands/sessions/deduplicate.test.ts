@@ -1,9 +1,9 @@
 /** Tests that the fast path for consecutive commands of a session agrees with the session table on every entry. */
 import { assert, it } from "@effect/vitest"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
 import { type EntryMetadata, find, findNumbered, join, rowOf } from "../../../../src/internal/commands/entryFormat.ts"
 import { read } from "../../../../src/internal/commands/sessions/deduplicate.ts"
 import { SessionTable } from "../../../../src/internal/commands/sessions/sessionTable.ts"
-import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 /** The session IDs encode to one and two bytes, and the sequence numbers are about to need another byte. */
 const opened = () => {

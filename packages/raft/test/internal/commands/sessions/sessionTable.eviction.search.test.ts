@@ -6,12 +6,12 @@ import { Raft } from "effect-raft/Raft"
 import { Unknown } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import { maxSessions } from "../../../../src/internal/commands/sessions/sessionTable.ts"
 import { type Endpoints, failureOf } from "../../../../src/internal/remote/client/failover.ts"
 import * as Client from "../../../../src/internal/remote/client/remoteClient.ts"
 import { speaks } from "../../../../src/internal/remote/protocol/clientMessages.ts"
 import * as Registry from "../../../../src/internal/service/definition/registry.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

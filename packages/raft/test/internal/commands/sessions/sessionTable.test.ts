@@ -5,11 +5,11 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
 import { type EntryMetadata, rowOf } from "../../../../src/internal/commands/entryFormat.ts"
 import { read } from "../../../../src/internal/commands/sessions/deduplicate.ts"
 import { maxSessions, SessionTable } from "../../../../src/internal/commands/sessions/sessionTable.ts"
 import * as SessionTableSnapshot from "../../../../src/internal/commands/sessions/sessionTableSnapshot.ts"
-import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 const keyOf = (number: number): Uint8Array => {
   const key = new Uint8Array(8)

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 
 it.effect("a node that cannot advertise a capability with a lone surrogate names it in the error", () =>
   Effect.gen(function*() {

@@ -1,8 +1,8 @@
 /** Compares `PendingRequests` with a plain array, for requests that settle in any order. */
 import { assert, it } from "@effect/vitest"
 import { Exit } from "effect"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
 import { type Caller, PendingRequests } from "../../../../src/internal/driver/requests/pendingRequests.ts"
-import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 it("pending requests are counted, expired and settled correctly in any order", () => {
   for (let seed = 1; seed <= 50; seed++) {

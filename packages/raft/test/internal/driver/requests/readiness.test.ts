@@ -5,7 +5,7 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { Storage } from "effect-raft/Storage"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 
 /** Three nodes. The state machine of a node in `slow` takes ten seconds per batch. */
 const slowNodes = Effect.fnUntraced(function*(options: TestNodes.Options = {}) {

@@ -8,7 +8,7 @@ import * as Raft from "effect-raft/Raft"
 import { Failed, StorageError } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, result, seeded } = TestNodes
 

@@ -6,7 +6,7 @@ import * as Operator from "effect-raft/Operator"
 import * as Raft from "effect-raft/Raft"
 import { type Notes, Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, result, seeded } = TestNodes
 

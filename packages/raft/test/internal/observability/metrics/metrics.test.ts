@@ -4,8 +4,8 @@ import { Effect, Logger, Metric, References } from "effect"
 import { CommandUnsupported } from "effect-raft/StateMachine"
 import type { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 import { release } from "../../../../src/internal/observability/status/version.ts"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
 
 const { bytes, seeded } = TestNodes
 

@@ -4,10 +4,10 @@ import { Context, Effect, Layer, Option, Random, Result, Schema, Tracer } from "
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
+import { until } from "../../../../../../test/fixtures/TestNodes.ts"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import * as CallSpans from "../../../../src/internal/observability/tracing/callSpans.ts"
-import { until } from "../../../clusters/TestNodes.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

@@ -4,7 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Duration, Effect, Layer, Schema } from "effect"
 import { type MemoryNetwork, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
-import * as Seeds from "../../../fixtures/Seeds.ts"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 
 const Add = Replicated.command({ success: Schema.Int })
 

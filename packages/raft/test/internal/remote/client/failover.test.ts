@@ -3,10 +3,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Duration, Effect, Fiber, Logger } from "effect"
 import type { Unreachable } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import * as Failover from "../../../../src/internal/remote/client/failover.ts"
 import { RetryPolicy } from "../../../../src/internal/remote/client/retryPolicy.ts"
 import type { Outcome, Response, RunQueries } from "../../../../src/internal/remote/protocol/clientMessages.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 type Reply = Partial<Response> | Failover.Failure | string
 

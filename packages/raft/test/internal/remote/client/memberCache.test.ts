@@ -7,7 +7,7 @@ import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import { settle } from "../../../fixtures/VirtualTime.ts"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber } from "effect"
 import { Busy, NotLeader } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import * as Failover from "../../../../src/internal/remote/client/failover.ts"
 import * as LongPoll from "../../../../src/internal/remote/client/http/longPoll.ts"
 import {
@@ -13,7 +14,6 @@ import {
   write
 } from "../../../../src/internal/remote/protocol/clientMessages.ts"
 import { makeCommands, makeQueries } from "../../../fixtures/ClientQueues.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 const callsOf = (request: Request): ReadonlyArray<Call> => {
   if ("do" in request) return request.do

@@ -2,6 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit, type Fiber } from "effect"
 import { TestClock } from "effect/testing"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import * as Failover from "../../../../src/internal/remote/client/failover.ts"
 import {
   type Outcome,
@@ -10,8 +12,6 @@ import {
   write
 } from "../../../../src/internal/remote/protocol/clientMessages.ts"
 import { makeCommands } from "../../../fixtures/ClientQueues.ts"
-import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
-import * as Seeds from "../../../fixtures/Seeds.ts"
 
 /** A model of the cluster's session table. */
 class SessionTable {

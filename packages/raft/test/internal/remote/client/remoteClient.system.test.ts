@@ -7,7 +7,7 @@ import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import { createServer, type Server } from "node:http"
-import { settle } from "../../../fixtures/VirtualTime.ts"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 
 class Empty extends Schema.TaggedError<Empty>()("Empty", { total: Schema.Int }) {}
 

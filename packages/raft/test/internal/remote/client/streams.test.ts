@@ -5,12 +5,12 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { Raft } from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import { type Endpoints, failureOf } from "../../../../src/internal/remote/client/failover.ts"
 import * as Client from "../../../../src/internal/remote/client/remoteClient.ts"
 import { readRequest, readResponse, write } from "../../../../src/internal/remote/protocol/clientMessages.ts"
 import * as Registry from "../../../../src/internal/service/definition/registry.ts"
 import * as ClientStreams from "../../../../src/internal/service/watch/clientStreams.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

@@ -5,10 +5,10 @@ import { Membership } from "effect-raft/engine"
 import * as Operator from "effect-raft/Operator"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 import type { Remote } from "../../../../src/internal/remote/operator/operatorClient.ts"
 import { download } from "../../../../src/internal/remote/operator/snapshotDownload.ts"
 import { readSnapshot } from "../../../../src/internal/remote/protocol/operatorApi.ts"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
 
 const result = <A, E>(effect: Effect.Effect<A, E>) => Effect.flatten(TestNodes.result(effect))
 

@@ -2,10 +2,10 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { afterEach, assert, it, vi } from "@effect/vitest"
 import { DateTime, Effect, HashMap, Option, Result, Schema } from "effect"
 import { Replicated, Table } from "effect-raft"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import { copierOf } from "../../../../src/internal/schema/values/compiledCopy.ts"
 import { copyOf } from "../../../../src/internal/schema/values/resultCopy.ts"
-import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
-import * as Seeds from "../../../fixtures/Seeds.ts"
 
 type Random = (bound: number) => number
 

@@ -2,12 +2,12 @@
 import { assert, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { Table } from "effect-raft"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
 import { stepSize } from "../../../../src/internal/sortedMap/keySort.ts"
 import * as ChunkPlan from "../../../../src/internal/state/snapshot/chunkPlan.ts"
 import { JsonScanner } from "../../../../src/internal/state/snapshot/jsonScanner.ts"
 import * as StreamingDecoder from "../../../../src/internal/state/snapshot/streamingDecoder.ts"
 import { mutationCount } from "../../../../src/internal/table/indexSet.ts"
-import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 const Row = Schema.Struct({
   text: Schema.String,

@@ -6,10 +6,10 @@ import { Cause, Context, Effect, Exit, Logger, Result, Schema } from "effect"
 import * as Locks from "effect-raft/Locks"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import * as TypedNodes from "../../../clusters/TypedNodes.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 const trap = (): never => {
   throw new Error("this value cannot be inspected")

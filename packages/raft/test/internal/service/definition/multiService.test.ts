@@ -6,6 +6,7 @@ import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed, type StateMachine } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import * as LocalQueries from "../../../../src/internal/service/definition/localQueries.ts"
 import { abilitiesOf } from "../../../../src/internal/service/definition/multiService.ts"
 import * as Registry from "../../../../src/internal/service/definition/registry.ts"
@@ -13,7 +14,6 @@ import * as StateMigrations from "../../../../src/internal/service/format/stateM
 import * as Machine from "../../../../src/internal/service/machine/stateMachine.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import { logged } from "../../../clusters/TypedNodes.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 const machineOf = (services: Parameters<typeof Machine.make>[0]) => Machine.make(services).machine
 

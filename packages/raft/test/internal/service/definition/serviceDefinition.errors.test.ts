@@ -5,7 +5,7 @@ import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import { logged } from "../../../clusters/TypedNodes.ts"
 

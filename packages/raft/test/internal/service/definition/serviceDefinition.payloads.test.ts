@@ -4,7 +4,7 @@ import { Effect, Layer, Schema } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Replicated from "effect-raft/Replicated"
-import { result } from "../../../clusters/TestNodes.ts"
+import { result } from "../../../../../../test/fixtures/TestNodes.ts"
 
 const Place = Schema.Struct({ x: Schema.Int, y: Schema.Int })
 const Move = Schema.Union([

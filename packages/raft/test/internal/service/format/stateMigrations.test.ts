@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 import * as TypedNodes from "../../../clusters/TypedNodes.ts"
 
 const { seeded, until } = TestNodes

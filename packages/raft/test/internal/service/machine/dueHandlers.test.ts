@@ -3,13 +3,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Random, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import { Calendar, withoutNode } from "../../../../src/internal/clocks/calendar.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
 import { capabilities } from "../../../../src/internal/service/legacy/capabilities.ts"
 import { DueHandlers, type Options } from "../../../../src/internal/service/machine/dueHandlers.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import * as TypedNodes from "../../../clusters/TypedNodes.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,

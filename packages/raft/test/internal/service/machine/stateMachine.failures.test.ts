@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Option, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import * as TestNodes from "../../../clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 import * as TypedNodes from "../../../clusters/TypedNodes.ts"
 
 const { bytes, seeded, until } = TestNodes

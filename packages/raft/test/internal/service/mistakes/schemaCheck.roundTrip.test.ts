@@ -1,6 +1,7 @@
 /** Tests with random schemas that a state round-trips through a snapshot. */
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Effect, Equal, Formatter, Schema } from "effect"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
 import * as StateMigrations from "../../../../src/internal/service/format/stateMigrations.ts"
 import { check } from "../../../../src/internal/service/mistakes/schemaCheck.ts"
@@ -8,7 +9,6 @@ import * as StateCheck from "../../../../src/internal/state/legacy/stateCheck.ts
 import * as ChunkPlan from "../../../../src/internal/state/snapshot/chunkPlan.ts"
 import { JsonScanner } from "../../../../src/internal/state/snapshot/jsonScanner.ts"
 import * as StreamingEncoder from "../../../../src/internal/state/snapshot/streamingEncoder.ts"
-import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

@@ -8,11 +8,11 @@ import { Busy } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 import { ChangeNotifier } from "../../../../src/internal/commands/changes/changeNotifier.ts"
 import { RerunBatch } from "../../../../src/internal/service/definition/localQueries.ts"
 import { type Node, WatchScheduler } from "../../../../src/internal/service/watch/watchScheduler.ts"
 import * as WatchStream from "../../../../src/internal/service/watch/watchStream.ts"
-import { settle } from "../../../fixtures/VirtualTime.ts"
 
 const watchOn = (node: Node, watched: WatchStream.Watched) =>
   WatchStream.results({ ...node, watches: new WatchScheduler(node) }, watched)

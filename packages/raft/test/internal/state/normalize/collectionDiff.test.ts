@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Equal, Hash, HashMap, HashSet, Option } from "effect"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
 import type { Kind } from "../../../../src/internal/schema/ast/shape.ts"
 import { changesOf } from "../../../../src/internal/state/legacy/changes.ts"
 import { byIteration, newLeaves } from "../../../../src/internal/state/normalize/collectionDiff.ts"
-import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 /** Keys that all have the same hash. */
 class Key {

@@ -1,12 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { HashMap, HashSet, Option, Schema } from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
 import * as StateMigrations from "../../../../src/internal/service/format/stateMigrations.ts"
 import * as ChunkPlan from "../../../../src/internal/state/snapshot/chunkPlan.ts"
 import { JsonScanner } from "../../../../src/internal/state/snapshot/jsonScanner.ts"
 import * as StreamingEncoder from "../../../../src/internal/state/snapshot/streamingEncoder.ts"
-import { SeededRandom } from "../../../fixtures/SeededRandom.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { SqlClient } from "effect/sql"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { temporaryDirectory } from "../../../../../storage/test/temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { migrateJournal, migrateSubfolders } from "../../../../src/internal/client/drizzle/migrator.ts"
 
 const script = "-- résumé\nCREATE TABLE t (a);\nINSERT INTO t VALUES ('café');\n"

@@ -8,8 +8,8 @@ import { SqlClient } from "effect/sql"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { backends } from "../../../backends.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 type File = readonly [when: number, ...statements: Array<string>]
 type Files = ReadonlyArray<File>

@@ -2,9 +2,9 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { SqlClient } from "effect/sql"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { withPurpose } from "../../../../src/internal/client/connection/sqlClient.ts"
 import { members, start } from "../../../nodes.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 it.live("an ORM's concurrent transactions all commit, although together they exceed maxRequestBytes", () =>
   Effect.gen(function*() {

@@ -7,6 +7,7 @@ import { constants, getPriority } from "node:os"
 import { join } from "node:path"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
 import { treeOf } from "../../../../../../test/fixtures/ProcessTree.ts"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { PageComparison } from "../../../../src/internal/member/divergence/pageComparison.ts"
 import * as Replica from "../../../../src/internal/member/replica/openReplica.ts"
 import { definitionOf } from "../../../../src/internal/member/replica/sqlPart.ts"
@@ -14,7 +15,6 @@ import * as Machine from "../../../../src/internal/member/replica/stateMachine.t
 import { decodeNote, encodeNote, encodeV2 } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { command, request } from "../../../OneDatabase.ts"
 import { cluster } from "../../../runaway.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 import * as Large from "./largeDatabase.ts"
 
 const ids = ["n1", "n2", "n3"] as const

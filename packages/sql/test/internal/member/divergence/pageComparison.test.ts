@@ -1,7 +1,7 @@
 /** When a comparison falls back from pages to rows. `pageComparison.system.test.ts` covers real files. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import * as TestNodes from "../../../../../raft/test/clusters/TestNodes.ts"
+import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 import { PageComparison } from "../../../../src/internal/member/divergence/pageComparison.ts"
 import * as Replica from "../../../../src/internal/member/replica/openReplica.ts"
 import { attributes } from "../../../../src/internal/member/versions/memberSupport.ts"

@@ -8,8 +8,8 @@ import { readdirSync, renameSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { memberLayer } from "../../../memberLayer.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 /** Starts a cluster with one row. The member named `witness` is a witness. Compaction keeps one entry. */
 const cluster = Effect.fnUntraced(function*(...ids: ReadonlyArray<string>) {

@@ -5,11 +5,11 @@ import { Locks, MemoryNetwork, MemoryStorage, Operator, Raft, RaftConfig, Replic
 import { SqlClient } from "effect/sql"
 import { join } from "node:path"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { encodeV2, markUnsampled } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { command, request } from "../../../OneDatabase.ts"
 import { clientOf, serve } from "../../../route.ts"
 import { endlessIf } from "../../../runaway.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const requestTimeout = 1500
 export const slow = `INSERT INTO orders ${endlessIf("'secret' <> ''")}`

@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { FileHealth } from "../../../../src/internal/member/replica/fileHealth.ts"
 import * as GuardedFile from "../../../../src/internal/member/replica/guardedFile.ts"
 import * as Machine from "../../../../src/internal/member/replica/stateMachine.ts"
@@ -11,7 +12,6 @@ import { ApplyPipeline } from "../../../../src/internal/workers/applyPipeline.ts
 import { awaitsRestore } from "../../../../src/internal/workers/awaitsRestore.ts"
 import * as Writer from "../../../../src/internal/workers/writer.ts"
 import { startMember } from "../../../singleMember.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 import { createDocs, hideRow } from "../../sqlite/files/corruption.ts"
 
 const ignore = () => {}

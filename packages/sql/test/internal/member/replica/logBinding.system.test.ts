@@ -7,8 +7,8 @@ import { SqlClient } from "effect/sql"
 import { cpSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { memberLayer } from "../../../memberLayer.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 

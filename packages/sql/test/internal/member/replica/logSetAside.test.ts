@@ -3,9 +3,9 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { logSetAside } from "../../../../src/internal/member/replica/logSetAside.ts"
 import { setAside } from "../../../../src/internal/sqlite/files/setAside.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 it.effect.each(["", "-wal"])("the log names the file that was kept: app.db%s", (suffix) =>
   Effect.gen(function*() {

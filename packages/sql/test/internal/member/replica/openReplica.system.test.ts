@@ -1,8 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork } from "effect-raft"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { members, start } from "../../../nodes.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 // No caller on the reading member waits for these writes, so its pipeline buffers them.
 it.live("a query sees the preceding write of another member", () =>

@@ -5,9 +5,9 @@ import { MemoryNetwork, type Raft } from "effect-raft"
 import { existsSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { members, start } from "../../../nodes.ts"
 import { cluster } from "../../../runaway.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const eventually = <E>(condition: Effect.Effect<boolean, E>) =>
   Effect.repeat(Effect.delay(condition, 100), { until: (holds) => holds })

@@ -8,8 +8,8 @@ import { SqlClient } from "effect/sql"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import * as Sql from "../../../../src/index.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const eventually = <E>(condition: Effect.Effect<boolean, E>) =>
   Effect.repeat(Effect.delay(condition, 100), { until: (holds) => holds })

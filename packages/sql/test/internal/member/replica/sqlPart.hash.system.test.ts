@@ -3,9 +3,9 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Text from "effect-raft/shared/Text"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { definitionOf } from "../../../../src/internal/member/replica/sqlPart.ts"
 import { encode } from "../../../../src/internal/statements/protocol/commandCodec.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const open = Effect.fnUntraced(function*(file: string) {
   const { machine } = yield* definitionOf({ file }).open

@@ -7,7 +7,7 @@ import { MemoryNetwork, MemoryStorage, Raft, RaftConfig } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { sql as raw } from "kysely"
-import { settle } from "../../../../../raft/test/fixtures/VirtualTime.ts"
+import { settle } from "../../../../../../test/fixtures/VirtualTime.ts"
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 

@@ -2,8 +2,8 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork, Raft } from "effect-raft"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { members, start } from "../../../nodes.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 it.live("every member stores the keys that callers got, although a tenth of the commits fail", () =>
   Effect.gen(function*() {

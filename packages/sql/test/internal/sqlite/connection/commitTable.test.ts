@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { commitSchema, CommitTable } from "../../../../src/internal/sqlite/connection/commitTable.ts"
 import { Database } from "../../../../src/internal/sqlite/database/database.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
@@ -13,7 +14,6 @@ import { commitCodes, commitIdOf } from "../../../../src/internal/statements/pro
 import { pack } from "../../../../src/internal/statements/protocol/packedCommands.ts"
 import type { Command, Reply } from "../../../../src/internal/statements/protocol/statement.ts"
 import { command, OneDatabase, request, summarize } from "../../../OneDatabase.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const identified = (sql: string): Command => {
   const step = request(sql)

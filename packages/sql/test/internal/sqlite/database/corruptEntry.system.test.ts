@@ -3,8 +3,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { mayFailEverywhere, removeObsoleteRecord } from "../../../../src/internal/sqlite/database/corruptEntry.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 it.live("a rebuild under an earlier log does not prevent a rebuild under a new log", () =>
   Effect.gen(function*() {

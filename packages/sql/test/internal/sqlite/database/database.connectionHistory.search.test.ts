@@ -1,7 +1,7 @@
 /** A connection that also runs uncommitted work must agree with one that is reopened before each command. */
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
-import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import { ReadConnections } from "../../../../src/internal/sqlite/readers/readConnections.ts"
 import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import type { Command } from "../../../../src/internal/statements/protocol/statement.ts"

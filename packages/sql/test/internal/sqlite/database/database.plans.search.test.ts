@@ -3,11 +3,11 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { ReadConnections } from "../../../../src/internal/sqlite/readers/readConnections.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
 import { dumpOfFile } from "../../../dump.ts"
 import { command, OneDatabase, request } from "../../../OneDatabase.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 import { ThreeDatabases } from "../../../ThreeDatabases.ts"
 
 const setup = [

@@ -1,13 +1,13 @@
 /** Random workloads on three databases: see `ThreeDatabases`. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { add } from "../../../../../../test/fixtures/TestCounts.ts"
-import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
 import type { Request } from "../../../../src/internal/statements/protocol/statement.ts"
 import { dumpOfFile } from "../../../dump.ts"
 import { command, OneDatabase, request } from "../../../OneDatabase.ts"
 import { planning, schema, searching, seededRandom, type Sent, statements, virtualTables } from "../../../statements.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 import { type Open, ThreeDatabases } from "../../../ThreeDatabases.ts"
 
 /** The initial schema and the statement generators. */

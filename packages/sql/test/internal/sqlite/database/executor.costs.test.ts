@@ -3,11 +3,11 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { vi } from "vitest"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { SqliteConnection } from "../../../../src/internal/sqlite/connection/sqliteConnection.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
 import type { Step } from "../../../../src/internal/statements/protocol/statement.ts"
 import { command, OneDatabase, request } from "../../../OneDatabase.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const insert = "INSERT INTO t (n) VALUES (1)"
 

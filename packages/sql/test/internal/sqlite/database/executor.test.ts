@@ -1,6 +1,6 @@
 /** Command execution: failures within a batch, determinism, and size limits. */
 import { assert, describe, it } from "@effect/vitest"
-import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import { dependsOnTime } from "../../../../src/internal/sqlite/semantics/legacy/format1/timeDependentSchema.ts"
 import { command, OneDatabase, request, summarize } from "../../../OneDatabase.ts"
 

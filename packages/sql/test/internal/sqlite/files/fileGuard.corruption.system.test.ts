@@ -8,7 +8,7 @@ import { SqlClient } from "effect/sql"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { corruptLeaf, createDocs, hideRow } from "./corruption.ts"
 
 const makeCluster = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, isMixed = false) {

@@ -4,8 +4,8 @@ import { Effect } from "effect"
 import { copyFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { FileGuard } from "../../../../src/internal/sqlite/files/fileGuard.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const create = (file: string, log: number): void => {
   const database = new DatabaseSync(file)

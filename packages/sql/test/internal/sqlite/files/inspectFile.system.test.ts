@@ -3,12 +3,12 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { Database } from "../../../../src/internal/sqlite/database/database.ts"
 import { inspectFile } from "../../../../src/internal/sqlite/files/inspectFile.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
 import { exec } from "../../../plainFiles.ts"
 import { startMember } from "../../../singleMember.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 it.live(
   "no bit flip makes a database appear empty, changes its position, or fails the inspection",

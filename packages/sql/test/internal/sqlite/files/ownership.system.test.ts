@@ -10,13 +10,13 @@ import { SqlClient } from "effect/sql"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import type { OwnDatabase } from "../../../../src/internal/sqlite/files/inspectFile.ts"
 import { decide } from "../../../../src/internal/sqlite/files/ownership.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
 import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import { memberLayer } from "../../../memberLayer.ts"
 import { OneDatabase } from "../../../OneDatabase.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const storages = {
   file: (directory: string) => FileStorage.layer({ directory }),

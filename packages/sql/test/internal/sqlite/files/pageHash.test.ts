@@ -3,9 +3,9 @@ import { Effect } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { hashPages } from "../../../../src/internal/sqlite/files/pageHash.ts"
 import { prepare, Scrubber, scrubImage } from "../../../../src/internal/sqlite/files/scrub.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 /** Changes the sizes of rows, which leaves fragments in tables and indexes. Some rows have overflow pages. */
 const churn = (database: DatabaseSync, from: number, to: number): void => {

@@ -4,12 +4,12 @@ import { Effect, Random } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { scrubImage } from "../../../../src/internal/sqlite/files/scrub.ts"
 import { SnapshotReader } from "../../../../src/internal/sqlite/files/snapshotReader.ts"
 import { checkpoint } from "../../../../src/internal/sqlite/files/wal.ts"
 import { findCorruption } from "../../../../src/internal/sqlite/integrity/integrity.ts"
 import { dumpOf, dumpOfFile } from "../../../dump.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 import { createDocs, leafIn } from "./corruption.ts"
 
 const schema = `CREATE TABLE effect_raft (id INTEGER PRIMARY KEY, term, position, second, sample);

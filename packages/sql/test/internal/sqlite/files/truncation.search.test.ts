@@ -4,13 +4,13 @@ import { Effect } from "effect"
 import { statSync, truncateSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { FileGuard } from "../../../../src/internal/sqlite/files/fileGuard.ts"
 import { inspectFile } from "../../../../src/internal/sqlite/files/inspectFile.ts"
 import { SnapshotReader } from "../../../../src/internal/sqlite/files/snapshotReader.ts"
 import { findTruncation } from "../../../../src/internal/sqlite/files/truncation.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
 import { OneDatabase } from "../../../OneDatabase.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const modes = ["NONE", "FULL", "INCREMENTAL"]
 

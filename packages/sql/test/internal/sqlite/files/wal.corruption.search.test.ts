@@ -5,6 +5,7 @@ import * as fs from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { vi } from "vitest"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { FileReplaced } from "../../../../src/internal/sqlite/files/fileGuard.ts"
 import { inspectFile, sizeOfFile } from "../../../../src/internal/sqlite/files/inspectFile.ts"
 import { setAside } from "../../../../src/internal/sqlite/files/setAside.ts"
@@ -13,7 +14,6 @@ import { WalFile } from "../../../../src/internal/sqlite/files/walFile.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
 import { withSource } from "../../../../src/internal/sqlite/transfer/sourceFile.ts"
 import { OneDatabase } from "../../../OneDatabase.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 type Below = (limit: number) => number
 

@@ -4,13 +4,13 @@ import { Effect } from "effect"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { FileReplaced } from "../../../../src/internal/sqlite/files/fileGuard.ts"
 import { inspectFile } from "../../../../src/internal/sqlite/files/inspectFile.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
 import { withSource } from "../../../../src/internal/sqlite/transfer/sourceFile.ts"
 import { Attachment } from "../../../../src/internal/statements/protocol/attachment.ts"
 import { OneDatabase } from "../../../OneDatabase.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const parts = ["", "-wal", "-shm", "-raft-checkpoint"]
 

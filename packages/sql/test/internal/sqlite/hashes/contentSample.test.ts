@@ -4,12 +4,12 @@ import { Effect } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { Database } from "../../../../src/internal/sqlite/database/database.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
 import { MemoryStore } from "../../../../src/internal/sqlite/stores/memoryStore.ts"
 import { encode } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { command, request } from "../../../OneDatabase.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 /** Applies a statement in the given second of cluster time and returns the sample. */
 const applyIn = (database: Database, second: number, sql: string): string => {

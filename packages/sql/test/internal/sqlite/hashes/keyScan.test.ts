@@ -1,8 +1,8 @@
 /** Older versions sample the ends of a table with `ORDER BY`, so the key scan must return the same rows. */
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
-import { SeededRandom } from "../../../../../raft/test/fixtures/SeededRandom.ts"
-import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import { SqliteConnection } from "../../../../src/internal/sqlite/connection/sqliteConnection.ts"
 import { firstRows } from "../../../../src/internal/sqlite/hashes/keyScan.ts"
 

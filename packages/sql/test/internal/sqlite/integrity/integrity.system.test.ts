@@ -1,8 +1,8 @@
 /** Integrity checks that an application runs as queries. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { startMember } from "../../../singleMember.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 it.live("an FTS5 index that has changed since the last search passes the check", () =>
   Effect.gen(function*() {

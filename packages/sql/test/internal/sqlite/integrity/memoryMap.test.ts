@@ -4,10 +4,10 @@ import { Effect } from "effect"
 import { readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { closing } from "../../../../src/internal/sqlite/briefAccess.ts"
 import { findCorruption } from "../../../../src/internal/sqlite/integrity/integrity.ts"
 import { whileMapped } from "../../../../src/internal/sqlite/integrity/memoryMap.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const makeFile = Effect.map(temporaryDirectory, (directory) => {
   const file = join(directory, "app.db")

@@ -4,9 +4,9 @@ import { Effect, Exit } from "effect"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { InlineConnection } from "../../../../src/internal/sqlite/readers/inlineConnection.ts"
 import { startMember } from "../../../singleMember.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 afterEach(() => vi.restoreAllMocks())
 

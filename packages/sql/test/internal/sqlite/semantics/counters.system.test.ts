@@ -2,10 +2,10 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { command, OneDatabase, request } from "../../../OneDatabase.ts"
 import { clientOf, serve } from "../../../route.ts"
 import { startMember } from "../../../singleMember.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const schemaOf = (module: string) => [`CREATE VIRTUAL TABLE v USING ${module} (a)`, "CREATE TABLE seen (x, y)"]
 const fill = "INSERT INTO v (rowid, a) VALUES (40, 'x'), (41, 'y')"

@@ -1,9 +1,9 @@
 /** Tables at the largest row ID, on a member with a file and worker processes. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { clientOf, serve } from "../../../route.ts"
 import { startMember } from "../../../singleMember.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 it.live("a repeated statement that computes the last AUTOINCREMENT key does not stop the member", () =>
   Effect.gen(function*() {

@@ -14,6 +14,7 @@ import {
 } from "node:fs"
 import { join } from "node:path"
 import type { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { Database } from "../../../../src/internal/sqlite/database/database.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
 import type { Replacement } from "../../../../src/internal/sqlite/stores/store.ts"
@@ -21,7 +22,6 @@ import { Attachment } from "../../../../src/internal/statements/protocol/attachm
 import { encode } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { dumpOfFile } from "../../../dump.ts"
 import { command, request } from "../../../OneDatabase.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const log = [
   "CREATE TABLE t (id INTEGER PRIMARY KEY, text, more)",

@@ -3,11 +3,11 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { FileStore } from "../../../../src/internal/sqlite/stores/fileStore.ts"
 import { TransferTasks } from "../../../../src/internal/sqlite/transfer/tasks.ts"
 import { OneDatabase, summarize } from "../../../OneDatabase.ts"
 import { exec } from "../../../plainFiles.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const tasks = new TransferTasks()
 

@@ -4,9 +4,9 @@ import { Effect } from "effect"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { TransferTasks } from "../../../../src/internal/sqlite/transfer/tasks.ts"
 import * as Dumps from "../../../dumps/dumps.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 
 const setup = Effect.map(temporaryDirectory, (directory) => {
   const [source, target, tasks] = [join(directory, "dump"), join(directory, "copy"), new TransferTasks()]

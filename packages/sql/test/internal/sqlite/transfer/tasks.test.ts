@@ -4,6 +4,7 @@ import { Effect } from "effect"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { SqliteConnection } from "../../../../src/internal/sqlite/connection/sqliteConnection.ts"
 import { ownTable } from "../../../../src/internal/sqlite/determinism/authorizer.ts"
 import { inspectFile } from "../../../../src/internal/sqlite/files/inspectFile.ts"
@@ -11,7 +12,6 @@ import { findCorruption } from "../../../../src/internal/sqlite/integrity/integr
 import { withSource } from "../../../../src/internal/sqlite/transfer/sourceFile.ts"
 import { type TaskResult, TransferTasks } from "../../../../src/internal/sqlite/transfer/tasks.ts"
 import { application, contentOf, exec } from "../../../plainFiles.ts"
-import { temporaryDirectory } from "../../../temporaryDirectory.ts"
 import { corruptLeaf, createDocs } from "../files/corruption.ts"
 
 const tasks = new TransferTasks()

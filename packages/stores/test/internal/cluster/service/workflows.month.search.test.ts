@@ -8,7 +8,7 @@ import { Cron, Effect, Layer, Schema } from "effect"
 import { MemoryNetwork, MemoryStorage, RaftConfig, Replicated } from "effect-raft"
 import { ClusterCron, ClusterWorkflowEngine, RunnerHealth, Runners, Sharding, ShardingConfig } from "effect/cluster"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
-import * as Seeds from "../../../../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import * as Stores from "../../../../src/index.ts"
 import { Mailboxes } from "../../../../src/internal/cluster/service/mailboxesService.ts"
 

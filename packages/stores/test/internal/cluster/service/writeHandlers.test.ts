@@ -1,7 +1,7 @@
 /** `SaveAll` is equivalent to a sequence of `Save` commands. */
 import { assert, it } from "@effect/vitest"
 import { Result } from "effect"
-import { SeededRandom } from "../../../../../raft/test/fixtures/SeededRandom.ts"
+import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
 import { IndexSet } from "../../../../src/internal/cluster/service/indexSet.ts"
 import { initial, type MailboxesState } from "../../../../src/internal/cluster/service/mailboxesState.ts"
 import * as ReadHandlers from "../../../../src/internal/cluster/service/readHandlers.ts"

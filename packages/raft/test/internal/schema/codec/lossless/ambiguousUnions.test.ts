@@ -4,6 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Layer, Logger, Result, Schema, SchemaGetter } from "effect"
 import { Locks, Raft, Replicated } from "effect-raft"
 import { inspect } from "node:util"
+import { SeededRandom } from "../../../../../../../test/fixtures/SeededRandom.ts"
 import { shapeOf } from "../../../../../src/internal/schema/ast/shape.ts"
 import { hasAmbiguousUnion } from "../../../../../src/internal/schema/codec/lossless/ambiguousUnions.ts"
 import * as PayloadEncoder from "../../../../../src/internal/schema/codec/payloads/payloadEncoder.ts"
@@ -11,7 +12,6 @@ import * as Codecs from "../../../../../src/internal/service/format/codecs.ts"
 import * as StateMigrations from "../../../../../src/internal/service/format/stateMigrations.ts"
 import { findingsFor } from "../../../../../src/internal/service/legacy/capabilities.ts"
 import { wrappers } from "../../../../fixtures/OverlappingUnions.ts"
-import { SeededRandom } from "../../../../fixtures/SeededRandom.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

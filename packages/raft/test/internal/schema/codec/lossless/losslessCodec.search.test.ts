@@ -18,6 +18,8 @@ import {
 import { Locks, MemoryNetwork, MemoryStorage, Raft, Replicated, ReplicatedRef } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
 import { inspect, isDeepStrictEqual } from "node:util"
+import { SeededRandom } from "../../../../../../../test/fixtures/SeededRandom.ts"
+import { settle } from "../../../../../../../test/fixtures/VirtualTime.ts"
 import * as EventSourceWatch from "../../../../../src/internal/hosting/eventSourceWatch.ts"
 import * as Client from "../../../../../src/internal/remote/client/remoteClient.ts"
 import * as LosslessCodec from "../../../../../src/internal/schema/codec/lossless/losslessCodec.ts"
@@ -25,8 +27,6 @@ import * as Registry from "../../../../../src/internal/service/definition/regist
 import * as Codecs from "../../../../../src/internal/service/format/codecs.ts"
 import * as ClientStreams from "../../../../../src/internal/service/watch/clientStreams.ts"
 import { type Case, generate } from "../../../../fixtures/OverlappingUnions.ts"
-import { SeededRandom } from "../../../../fixtures/SeededRandom.ts"
-import { settle } from "../../../../fixtures/VirtualTime.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

@@ -2,9 +2,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
 import * as Text from "effect-raft/shared/Text"
+import { SeededRandom } from "../../../../../../../test/fixtures/SeededRandom.ts"
 import * as FastCommandCodec from "../../../../../src/internal/schema/codec/payloads/fastCommandCodec.ts"
 import * as Codecs from "../../../../../src/internal/service/format/codecs.ts"
-import { SeededRandom } from "../../../../fixtures/SeededRandom.ts"
 
 const names = ["by", "a", "constructor", "toString", "ä\u2028", "\"", "a b", "1a", "", "$"]
 const numbers = [0, -0, 1, -1, 10, 1.5, -2.25, 1e21, 5e-324, 2 ** 53 - 1, -(2 ** 53) + 1, 999_999_999_999_999, 1e15]

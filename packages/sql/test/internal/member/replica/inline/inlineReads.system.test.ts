@@ -6,11 +6,11 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { busyMachine } from "../../../../../../../test/fixtures/busyMachine.ts"
+import { temporaryDirectory } from "../../../../../../../test/fixtures/temporaryDirectory.ts"
 import { judge, maxRowBytes } from "../../../../../src/internal/sqlite/readers/admission.ts"
 import { InlineConnection } from "../../../../../src/internal/sqlite/readers/inlineConnection.ts"
 import { WorkerClient } from "../../../../../src/internal/workers/workerClient.ts"
 import { startMember } from "../../../../singleMember.ts"
-import { temporaryDirectory } from "../../../../temporaryDirectory.ts"
 
 const schema = `
   CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT UNIQUE, owner INT, body, tail);

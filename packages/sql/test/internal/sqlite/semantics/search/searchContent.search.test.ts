@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
 import { sampleOf } from "../../../../../../../test/fixtures/completeRun.ts"
-import * as Seeds from "../../../../../../raft/test/fixtures/Seeds.ts"
+import * as Seeds from "../../../../../../../test/fixtures/Seeds.ts"
 import type { Result } from "../../../../../src/internal/sqlite/database/committedBatch.ts"
 import { findCorruption } from "../../../../../src/internal/sqlite/integrity/integrity.ts"
 import { errcodeOf } from "../../../../../src/internal/statements/errcode.ts"

@@ -1,9 +1,9 @@
 /** The state of full-text searches, on a member and over HTTP. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
+import { temporaryDirectory } from "../../../../../../../test/fixtures/temporaryDirectory.ts"
 import { clientOf, serve } from "../../../../route.ts"
 import { startMember } from "../../../../singleMember.ts"
-import { temporaryDirectory } from "../../../../temporaryDirectory.ts"
 
 it.live.each(["a file", ":memory:"])(
   "neither a member nor a remote client can store a cursor ID in %s",
