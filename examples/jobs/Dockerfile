@@ -1,7 +1,7 @@
 # A container image for a node. From the repository root:
 #
 #     git archive HEAD | docker build -t jobs -f examples/jobs/Dockerfile -
-#     docker run -d --name jobs --restart unless-stopped --env-file jobs.env -v jobs:/data \
+#     docker run -d --name jobs --restart unless-stopped --stop-timeout 20 --env-file jobs.env -v jobs:/data \
 #         -p 7101:7101 -p 127.0.0.1:8080:8080 jobs
 #
 # The HTTP port is published on localhost only, because the routes are not authenticated. Inspect the cluster with
@@ -24,10 +24,11 @@ RUN mkdir /data && chown node:node /data
 VOLUME /data
 USER node
 
-# Peers dial the address in RAFT_MEMBERS or RAFT_PEERS. Inside the container, the node listens on all interfaces.
+# Peers dial the address in RAFT_MEMBERS or RAFT_PEERS. Inside the container, the node listens on all IPv4 addresses.
 ENV NODE_ENV=production JOBS_DATA=/data JOBS_HOST=0.0.0.0 JOBS_PORT=8080 RAFT_TCP_LISTEN=0.0.0.0:7101
 EXPOSE 7101 8080
 
-# Node runs as PID 1 so that it receives SIGTERM, which a shell or a package manager would not forward. Docker waits
-# 10 seconds, and a graceful shutdown takes at most 6.
+# Node runs as PID 1 so that it receives SIGTERM, which a shell or a package manager would not forward. With a
+# small state, a graceful shutdown takes up to about 6 seconds. A large state needs a longer `--stop-timeout`: see
+# docs/guide/deploy.md.
 CMD ["node", "src/node.ts"]

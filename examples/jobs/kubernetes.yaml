@@ -11,14 +11,16 @@
 # stall, because it waits for each pod to be ready, and readiness needs a quorum.
 #
 # Start an update only while every pod is ready. A rollout restarts the pods from the last to the first, and waits only
-# for those that it has already updated, unless the MaxUnavailableStatefulSet feature gate is on. If jobs-0 is down, it
-# still restarts jobs-2 and then jobs-1, and the cluster has no quorum during each restart. A pod that is
-# terminating still counts as `Ready`, so wait for the disruption budget, which allows one disruption once all pods run:
+# for those that it has already updated. If jobs-0 is down, it still restarts jobs-2 and then jobs-1, and the cluster
+# has no quorum during each restart. The MaxUnavailableStatefulSet feature gate makes a rollout count the other pods
+# too, but is on by default only in Kubernetes 1.35.0 to 1.35.3, and from 1.37. A pod that is terminating still counts
+# as `Ready`, so wait for the disruption budget, which allows one disruption once all pods run:
 #
 #     kubectl wait pdb/jobs --for=jsonpath='{.status.disruptionsAllowed}'=1 --timeout=5m &&
 #       kubectl apply -f kubernetes.yaml
 #
 # To undo a rollout whose first pod never becomes ready, apply the previous file without that wait, which would fail.
+# If that pod stays, as it does on Kubernetes 1.35.0 to 1.35.3, delete it.
 #
 # A node's ID is its pod's name plus a suffix that is created with the volume. A pod refuses another pod's volume, or a
 # clone of it, so keep the StatefulSet's name. The membership follows RAFT_PEERS:
@@ -86,10 +88,10 @@ spec:
                 jobs-2=jobs-2.jobs.$(NAMESPACE).svc:7101"
             # In an existing cluster, turn this on in a rollout that changes neither RAFT_PEERS nor `replicas`.
             - { name: RAFT_AUTO_MEMBERSHIP, value: "true" }
+            # The image listens on IPv4 only. For IPv6, also set RAFT_TCP_LISTEN to "[::]:7101" and JOBS_HOST to "::".
           readinessProbe: { httpGet: { path: /ready, port: 8080 }, timeoutSeconds: 5 }
           # Keeps the node running until the pod has left the HTTP Service, and until DNS caches have the new address of
-          # the pod that restarted before it. `minReadySeconds` would not do that: a drain ignores it, and so does a
-          # rollout of parallel pods in older versions.
+          # the pod that restarted before it. `minReadySeconds` would not do that, because a drain ignores it.
           lifecycle: { preStop: { exec: { command: [sleep, "30"] } } }
           volumeMounts: [{ name: data, mountPath: /data }]
   volumeClaimTemplates:
@@ -104,14 +106,15 @@ kind: PodDisruptionBudget
 metadata: { name: jobs }
 spec: { minAvailable: 2, selector: { matchLabels: { app: jobs } } }
 ---
-# A backup at 03:15 every night. It deletes all but the last 14, and only once the new one is complete and verified.
-# To take one now, run `kubectl create job backup-$(date +%s) --from=cronjob/jobs-backup`. A failed job alerts nobody,
-# so alert if this CronJob's `status.lastSuccessfulTime` is more than a day old.
+# A backup at 03:15 UTC every day. It deletes all but the last 14, once the new one is complete and verified. To take
+# one now, run `kubectl create job backup-$(date +%s) --from=cronjob/jobs-backup`. A failed job alerts nobody, so alert
+# if this CronJob's `status.lastSuccessfulTime` is more than a day old.
 apiVersion: batch/v1
 kind: CronJob
 metadata: { name: jobs-backup }
 spec:
   schedule: "15 3 * * *"
+  timeZone: Etc/UTC
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
