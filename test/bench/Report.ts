@@ -1,18 +1,19 @@
 /** Generates `docs/performance.md` from the results in `docs/performance`. */
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { figures, formatValue, meaningOf, type Results, roundsOf } from "./Results.ts"
+import { type Cells, comparison, figures, floorsOf, meaningOf, type Results, roundsOf } from "./Results.ts"
 import { ours } from "./Statistics.ts"
 
-const markdown = (cells: ReadonlyArray<ReadonlyArray<string>>): string => {
+const markdown = (cells: Cells): string => {
   const [head = [], ...body] = cells
   return [head, head.map(() => "---"), ...body].map((line) => `| ${line.join(" | ")} |`).join("\n")
 }
 
 const isRate = ({ unit }: { readonly unit: string }): boolean => /\/s$|per second$/.test(unit)
 
-const floorsOf = ({ contestants }: Results): ReadonlyArray<string> =>
-  contestants.filter(({ isFloor }) => isFloor).map(({ name }) => name)
+/** Formats a ratio to two significant digits, as the README quotes it: 0.80 or 3.8. */
+const formatRatio = (value: number): string =>
+  value.toLocaleString("en-US", { minimumSignificantDigits: 2, maximumSignificantDigits: 2 })
 
 /**
  * Lists the rates in which another subject is more than a tenth ahead, unless it is a floor or a variant of
@@ -26,19 +27,25 @@ const lossesOf = (results: Results): ReadonlyArray<string> => {
     ? [peers.filter((ratio) => isRate(ratio) && ratio.median < 0.9), ""]
     : [peers.filter(({ median, unit }) => unit.startsWith("p50") && median > 1.1), " the latency"]
   return [...Map.groupBy(losses, ({ against }) => against)].map(([against, rows]) => {
-    const list = rows.map(({ median, what }) => `${what} (${median.toPrecision(2)} ×${suffix})`).join("; ")
+    const list = rows.map(({ median, what }) => `${what} (${formatRatio(median)} ×${suffix})`).join("; ")
     return `**Slower than ${against}:** ${list}.`
   })
 }
 
-/** Lists effect-raft's rates and CPU times as multiples of those of each floor. */
-const distancesOf = (results: Results): ReadonlyArray<string> =>
-  floorsOf(results).map((floor) => {
-    const list = results.ratios
-      .filter((ratio) => ratio.against === floor && (isRate(ratio) || ratio.unit.startsWith("CPU")))
-      .map(({ median, unit, what }) => `${what}, ${unit} (${formatValue(Number(median.toPrecision(2)))} ×)`)
-    return `**Ratio to the floor, ${floor}:** ${list.join("; ")}.`
-  })
+/** The table of ratios, after a sentence that says which direction is better. */
+const ratiosOf = (results: Results): ReadonlyArray<string> => {
+  if (results.ratios.length === 0) return []
+  const directions = [
+    ...results.ratios.some(isRate) ? ["above 1 for a rate"] : [],
+    ...results.ratios.every(isRate) ? [] : ["below 1 for a time or a size"]
+  ]
+  return [
+    `These ratios divide effect-raft's result by the other subject's. effect-raft is ahead ${
+      directions.join(", and ")
+    }.`,
+    markdown(comparison(results, formatRatio))
+  ]
+}
 
 const section = (results: Results): string =>
   [
@@ -46,8 +53,8 @@ const section = (results: Results): string =>
     results.conditions,
     results.contestants.map(({ name, settings }) => `- ${name}: ${settings}`).join("\n"),
     markdown(figures(results)),
+    ...ratiosOf(results),
     ...lossesOf(results),
-    ...distancesOf(results),
     ...results.absent.map(({ name, why }) => `Skipped: ${name}. ${why}`),
     `${roundsOf(results)} of \`${results.command}\`, at commit ${results.commit}, `
     + `on ${results.machine}. ${meaningOf(results)}`
@@ -62,6 +69,7 @@ export const print = (all: ReadonlyArray<Results>): string =>
     "Subjects are interleaved, because a shared machine can be twice as fast a minute later. Compare results within a "
     + "table, and treat absolute values as orders of magnitude. "
     + "A ratio is computed within each round before the median is taken, so it can differ from the quotient of two cells. "
+    + "Its parentheses give the lowest and the highest ratio. "
     + "Add `--quick` to a table's command for one short round on your machine. Contributors: see the "
     + "[performance notes](./internals/performance-notes.md).",
     ...all.map(section)

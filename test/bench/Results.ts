@@ -1,7 +1,7 @@
 /** The results of one benchmark run with their context, and their formatting. */
 import { execFileSync } from "node:child_process"
 import { cpus, release, totalmem } from "node:os"
-import { type Ratio, type Row } from "./Statistics.ts"
+import { type Ratio, type Row, type Spread } from "./Statistics.ts"
 
 export interface Results {
   readonly table: string
@@ -62,8 +62,10 @@ export const meaningOf = ({ rounds, rows }: Results): string =>
     ? "The variation between rounds is unknown."
     : "Each result is the median of all samples, with their range in parentheses if they differ."
 
-/** The results table: one row per measurement, one column per subject. */
-export const figures = ({ rows }: Results): ReadonlyArray<ReadonlyArray<string>> => {
+export type Cells = ReadonlyArray<ReadonlyArray<string>>
+
+/** A table with one row per measurement, and one column per subject. */
+const tabulate = (rows: ReadonlyArray<Row>, formatCell: (spread: Spread) => string): Cells => {
   const names = [...new Set(rows.map(({ contestant }) => contestant))]
   const lines = Map.groupBy(rows, ({ unit, what }) => `${what}, ${unit}`)
   return [
@@ -72,26 +74,33 @@ export const figures = ({ rows }: Results): ReadonlyArray<ReadonlyArray<string>>
       label,
       ...names.map((name) => {
         const cell = cells.find(({ contestant }) => contestant === name)
-        if (cell === undefined) return ""
-        const { high, low, median } = cell
-        return low === high ? formatValue(median) : `${formatValue(median)} (${formatValue(low)}–${formatValue(high)})`
+        return cell === undefined ? "" : formatCell(cell)
       })
     ])
   ]
 }
 
+const rangeOf = ({ high, low }: Spread, format: (value: number) => string): string =>
+  low === high ? "" : ` (${format(low)}–${format(high)})`
+
+/** The results table. */
+export const figures = ({ rows }: Results): Cells =>
+  tabulate(rows, (row) => `${formatValue(row.median)}${rangeOf(row, formatValue)}`)
+
+export const floorsOf = ({ contestants }: Results): ReadonlyArray<string> =>
+  contestants.filter(({ isFloor }) => isFloor).map(({ name }) => name)
+
 /** The comparison table: effect-raft divided by each other subject. */
-const comparison = ({ ratios }: Results): ReadonlyArray<ReadonlyArray<string>> => [
-  ["compared with", "", "ratio"],
-  ...ratios.map((ratio) => [
-    ratio.against,
-    `${ratio.what}, ${ratio.unit}`,
-    `${formatValue(ratio.median)} × (${formatValue(ratio.low)}–${formatValue(ratio.high)})`
-  ])
-]
+export const comparison = (results: Results, format: (value: number) => string): Cells => {
+  const headingOf = (name: string) => `against ${name}${floorsOf(results).includes(name) ? ", the floor" : ""}`
+  return tabulate(
+    results.ratios.map(({ against, ...ratio }) => ({ ...ratio, contestant: headingOf(against) })),
+    (ratio) => `${format(ratio.median)} ×${rangeOf(ratio, format)}`
+  )
+}
 
 /** Aligns cells in columns for a terminal. */
-export const columns = (cells: ReadonlyArray<ReadonlyArray<string>>): string => {
+export const columns = (cells: Cells): string => {
   const widths = (cells[0] ?? []).map((_, column) => Math.max(...cells.map((line) => (line[column] ?? "").length)))
   return cells.map((line) => line.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  ").trimEnd()).join(
     "\n"
@@ -104,6 +113,6 @@ export const print = (results: Results): string =>
     `${results.conditions}\n${roundsOf(results)}. ${meaningOf(results)}\n`,
     columns(figures(results)),
     "",
-    ...(results.ratios.length === 0 ? [] : [columns(comparison(results)), ""]),
+    ...(results.ratios.length === 0 ? [] : [columns(comparison(results, formatValue)), ""]),
     ...results.absent.map(({ name, why }) => `Skipped: ${name}. ${why}`)
   ].join("\n")
