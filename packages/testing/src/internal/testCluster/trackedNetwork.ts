@@ -20,7 +20,10 @@ export const track = (network: MemoryNetwork["Service"]): TrackedNetwork => {
       isolate: (id) => Effect.map(network.isolate(id), addCut(id)),
       cut: (from, to, options) => Effect.map(network.cut(from, to, options), addCut(from, to)),
       partition: (next) => Effect.map(network.partition(next), () => void (groups = next)),
-      heal: Effect.map(network.heal, () => void ([cuts, groups] = [[], []]))
+      heal: Effect.map(network.heal, () => {
+        cuts = []
+        groups = []
+      })
     },
     areLinked: (one, other) =>
       groupOf(one) === groupOf(other) && !cuts.some((ends) => ends.every((id) => id === one || id === other))

@@ -37,7 +37,10 @@ export const make = (
   let report = reportOf(size)
   let measuredAt = now()
   return () => {
-    if (now() - measuredAt >= maxAge) [report, measuredAt] = [reportOf(size), now()]
+    if (now() - measuredAt >= maxAge) {
+      report = reportOf(size)
+      measuredAt = now()
+    }
     return report
   }
 }

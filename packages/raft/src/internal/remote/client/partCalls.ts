@@ -130,7 +130,10 @@ class PartCalls {
       // timeout once, so that there is time to try another member.
       const isLagging = error._tag === "Busy" && error.kind === "Lagging"
       const mayFailOver = mayHaveRun || (isLagging && call.only === undefined && this.#failover.size() > 1)
-      if (canExtend && call.wasWorking && mayFailOver) [end, canExtend] = [now + this.#timeout, false]
+      if (canExtend && call.wasWorking && mayFailOver) {
+        end = now + this.#timeout
+        canExtend = false
+      }
       if (absentOn !== undefined) call.excluded.add(absentOn)
       isRepeat ||= mayHaveRun
       const hasMembers = call.excluded.size < (call.only === undefined ? Math.max(1, this.#failover.size()) : 1)

@@ -69,7 +69,10 @@ class OpenResponse {
     this.#wasRead = true
     const ready = number === this.#next ? Effect.timeoutOption(this.#isReadable.await, readTimeout) : Effect.void
     return Effect.map(ready, () => {
-      if (number === this.#next) [this.#next, this.#previous] = [number + 1, this.#take()]
+      if (number === this.#next) {
+        this.#previous = this.#take()
+        this.#next = number + 1
+      }
       return number === this.#next - 1 ? this.#previous : undefined
     })
   }

@@ -183,7 +183,10 @@ export class PartCalls {
 
   #isNew(id: string): boolean {
     if (this.#recent.has(id) || this.#older.has(id)) return false
-    if (this.#recent.size >= maxRecentCalls) [this.#older, this.#recent] = [this.#recent, new Set()]
+    if (this.#recent.size >= maxRecentCalls) {
+      this.#older = this.#recent
+      this.#recent = new Set()
+    }
     this.#recent.add(id)
     return true
   }

@@ -20,7 +20,10 @@ const withInfinities = (sql: string): string => {
   let result = ""
   let done = 0
   for (const { end, start, word } of tokens.slice(tokens.findIndex(({ word }) => word === "values"))) {
-    if (word === "inf") [result, done] = [`${result}${sql.slice(done, start)}9e999`, end]
+    if (word === "inf") {
+      result = `${result}${sql.slice(done, start)}9e999`
+      done = end
+    }
   }
   return result + sql.slice(done)
 }

@@ -79,7 +79,10 @@ export class Batch {
   /** Returns the response to a statement. A statement that is not the batch's next one ends the batch. */
   run<E>(request: Request, send: (requests: ReadonlyArray<Request>) => Effect.Effect<Done, E>): Effect.Effect<Done, E> {
     const position = this.#position++
-    if (request !== this.#requests[position]) [this.#responses, this.#isWorthwhile] = [[], false]
+    if (request !== this.#requests[position]) {
+      this.#responses = []
+      this.#isWorthwhile = false
+    }
     const take = () => {
       const response = this.#responses.shift()
       return response === undefined ? send([request]) : Effect.succeed(response)
