@@ -1,6 +1,6 @@
 /** Starts and kills child processes that hold a storage open (`holder.ts`), and reads their output. */
 import { Effect } from "effect"
-import { type ChildProcess, spawn } from "node:child_process"
+import * as Child from "../../../test/fixtures/Child.ts"
 import { programOf } from "../../../test/fixtures/programs.ts"
 
 interface Launch {
@@ -16,48 +16,29 @@ export const start = (
   path: string,
   count: number,
   { shell, uid }: Launch = {}
-) =>
-  Effect.acquireRelease(
-    Effect.sync(() => {
-      // The other user may be unable to read Node or the sources, for example under root's home directory.
-      const command = [
-        process.execPath,
-        programOf("holder"),
-        storage,
-        path,
-        `${count}`,
-        `${uid ?? ""}`
-      ]
-      const [executable = "", ...rest] = shell === undefined
-        ? command
-        : ["sh", "-c", `${shell}; exec "$@"`, "sh", ...command]
-      return spawn(executable, rest, { stdio: ["pipe", "pipe", "inherit"] })
-    }),
-    (child) => kill(child)
-  )
+) => {
+  // The other user may be unable to read Node or the sources, for example under root's home directory.
+  const args = [programOf("holder"), storage, path, `${count}`, `${uid ?? ""}`]
+  return shell === undefined
+    ? Child.start(process.execPath, args)
+    : Child.start("sh", ["-c", `${shell}; exec "$@"`, "sh", process.execPath, ...args])
+}
 
-export const kill = (child: ChildProcess) =>
-  Effect.callback<void>((resume) => {
-    if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return resume(Effect.void)
-    child.once("exit", () => resume(Effect.void))
-    child.kill("SIGKILL")
-  })
+export const kill = (child: Child.Child) => child.stop("SIGKILL")
 
-/** Waits until the process prints `line`, and returns all lines printed so far. */
-export const waitForLine = (child: ChildProcess, line: string) =>
-  Effect.callback<ReadonlyArray<string>>((resume) => {
-    let printed = ""
-    child.stdout?.on("data", (chunk) => {
-      printed += chunk
-      const lines = printed.split("\n").slice(0, -1)
+/**
+ * Waits until the process prints `line`, and returns all lines printed so far. Unlike `awaitOutput`, it does not poll,
+ * so a kill that follows it happens close to that write.
+ */
+export const waitForLine = (child: Child.Child, line: string) =>
+  child.whileRunning(Effect.callback<ReadonlyArray<string>>((resume) => {
+    const check = () => {
+      const lines = child.stdout().split("\n").slice(0, -1)
       if (lines.includes(line)) resume(Effect.succeed(lines))
-    })
-    child.once("error", (cause) => resume(Effect.die(cause)))
-    child.once(
-      "exit",
-      (code) => resume(Effect.die(new Error(`the process exited with ${code} after printing: ${printed}`)))
-    )
-  })
+    }
+    child.process.stdout.on("data", check)
+    check()
+  }))
 
 /** Returns the index of the last entry that the process reported as durable. */
 export const lastDurable = (lines: ReadonlyArray<string>): number =>

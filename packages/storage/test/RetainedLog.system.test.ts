@@ -5,15 +5,10 @@ import { Context, Effect, Layer, Stream } from "effect"
 import { Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import { Storage } from "effect-raft/Storage"
-import { mkdtempSync, readdirSync, rmSync, truncateSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { readdirSync, rmSync, truncateSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { Disk } from "../src/internal/disk/disk.ts"
-
-const temporary = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "retained-"))),
-  (directory) => Effect.sync(() => rmSync(directory, { recursive: true }))
-)
 
 const nothing = { hardState: undefined, truncateAfter: undefined, entries: undefined, boundary: undefined }
 const membership = Membership.make([{ id: "n1", address: "n1" }])
@@ -45,7 +40,7 @@ const backends = [
 describe.each(backends)("the retained log of a running %s", (_, layerIn, expected) => {
   it.live("stays readable after the node has compacted it", () =>
     Effect.gen(function*() {
-      const directory = yield* temporary
+      const directory = yield* temporaryDirectory
       const { advance, storage } = yield* start(layerIn(directory))
       for (let index = 1; index <= 10; index++) yield* advance(index, 2)
       assert.deepStrictEqual(storage.snapshots?.().map(({ index }) => index), [...expected])
@@ -69,7 +64,7 @@ describe.each(backends)("the retained log of a running %s", (_, layerIn, expecte
 
 it.live("an inspection reports a truncated older snapshot, but not one that is deleted meanwhile", () =>
   Effect.gen(function*() {
-    const directory = yield* temporary
+    const directory = yield* temporaryDirectory
     const { advance } = yield* start(FileStorage.layer({ directory, snapshotsKept: 4 }))
     for (let index = 1; index <= 4; index++) yield* advance(index, 4)
     const [beforeOpen, afterOpen, truncated = ""] = readdirSync(directory).filter((name) => name.endsWith(".snapshot"))

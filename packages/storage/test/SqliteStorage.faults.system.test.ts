@@ -1,5 +1,4 @@
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
-import { eventually } from "@effect-raft/testing/Stage"
 import { assert, describe, it } from "@effect/vitest"
 import { Config, ConfigProvider, Effect, Exit, Fiber, Layer, Stream } from "effect"
 import { Membership } from "effect-raft/engine"
@@ -10,6 +9,7 @@ import { statSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { setTimeout } from "node:timers/promises"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { Connection } from "../src/internal/sqlite/connection.ts"
 import { Databases, type Statement, Thread } from "../src/internal/sqlite/database.ts"
 import { failureOf } from "../src/internal/sqlite/statements.ts"
@@ -176,7 +176,8 @@ const rowsOf = (file: string, table: "entries" | "blocks"): number => {
 }
 
 /** Waits in real time, because the storage deletes rows in a worker thread. */
-const waitUntil = (description: string, holds: () => boolean) => TestClock.withLive(eventually(description, holds))
+const waitUntil = (description: string, holds: () => boolean) =>
+  TestClock.withLive(eventually(description, holds, { every: 1 }))
 
 it.effect("a running SQLite storage deletes the rows that snapshots make obsolete", () =>
   Effect.gen(function*() {

@@ -10,6 +10,7 @@ import * as Raft from "effect-raft/Raft"
 import * as RaftConfig from "effect-raft/RaftConfig"
 import * as StateMachine from "effect-raft/StateMachine"
 import { join } from "node:path"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 
 const quiet = Effect.provideService(References.MinimumLogLevel, "None")
@@ -45,9 +46,10 @@ const survive = Effect.gen(function*() {
   const [n1, n2, n3] = yield* Effect.all([start("n1"), start("n2"), start("n3")])
   const write = (word: string) => Effect.firstSuccessOf([n1, n2, n3].map(({ raft }) => raft.propose(word)))
   for (const word of words) yield* write(word)
-  while ((yield* n1.raft.status).applied < (yield* n2.raft.status).applied) yield* Effect.sleep(5)
+  const hasCaughtUp = Effect.zipWith(n1.raft.status, n2.raft.status, (own, other) => own.applied >= other.applied)
+  yield* eventually("n1 has caught up with n2", hasCaughtUp, { every: 5 })
   for (const { scope } of [n2, n3]) yield* Scope.close(scope, Exit.void)
-  while ((yield* n1.raft.status).leader !== undefined) yield* Effect.sleep(5)
+  yield* eventually("n1 has no leader", n1.raft.status, { until: ({ leader }) => leader === undefined, every: 5 })
   return { root, directory: join(root, "n1"), survivor: n1, restart: start("n1") }
 })
 
@@ -81,7 +83,10 @@ describe("the survivor of a quorum loss", () => {
       if (typeof plan === "string") return assert.fail(plan)
       yield* Survival.carryOut(plan, directory)
       const { raft } = yield* restart
-      while ((yield* raft.status).applied < plan.last.index) yield* Effect.sleep(5)
+      yield* eventually("n1 has applied its log", raft.status, {
+        until: ({ applied }) => applied >= plan.last.index,
+        every: 5
+      })
       assert.strictEqual(yield* backedUp(root, yield* raft.snapshot), JSON.stringify(words))
     }).pipe(Effect.scoped, quiet))
 })

@@ -2,9 +2,10 @@
 import * as PartTest from "@effect-raft/testing/PartTest"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Logger, Stream } from "effect"
+import { Effect, Exit, Stream } from "effect"
 import type { Part } from "effect-raft"
 import { readFileSync, writeFileSync } from "node:fs"
+import * as Logs from "../../../test/fixtures/Logs.ts"
 
 const bugs = [
   "uses the state of another log",
@@ -72,7 +73,7 @@ describe("PartTest", () => {
       const logged: Array<string> = []
       yield* Effect.provide(
         runSuite(undefined),
-        Logger.layer([Logger.make(({ message }) => logged.push(String(message)))])
+        Logs.into(logged)
       )
       assert.deepStrictEqual(logged.map((line) => line.endsWith("the state machine lacks `repair`")), [true, true])
     }))

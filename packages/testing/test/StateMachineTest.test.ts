@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, HashMap, Logger, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import * as StateMachine from "effect-raft/StateMachine"
+import * as Logs from "../../../test/fixtures/Logs.ts"
 
 class Words extends Replicated.Service<Words>()("test/Words", {
   state: Schema.HashMap(Schema.String, Schema.Int),
@@ -229,8 +230,7 @@ describe("the cases for `keep`", () => {
 
   const run = Effect.fnUntraced(function*(keep: Keep | undefined) {
     const logged: Array<string> = []
-    const logger = Logger.make(({ message }) => logged.push(String(message)))
-    const failed = yield* Effect.provide(failing(counter(keep)), Logger.layer([logger]))
+    const failed = yield* Effect.provide(failing(counter(keep)), Logs.into(logged))
     return { failed, skipped: logged.filter((line) => line.startsWith("skipped")).length }
   })
 

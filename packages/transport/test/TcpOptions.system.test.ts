@@ -2,7 +2,8 @@
 import * as TcpOptions from "@effect-raft/transport/TcpOptions"
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import { assert, describe, it } from "@effect/vitest"
-import { ConfigProvider, Effect, Exit, Layer, Logger, Redacted } from "effect"
+import { ConfigProvider, Effect, Exit, Layer, Redacted } from "effect"
+import * as Logs from "../../../test/fixtures/Logs.ts"
 import * as EnvConfig from "../src/internal/envConfig.ts"
 
 const secret = Redacted.make("known to all the nodes")
@@ -173,14 +174,13 @@ describe("the environment", () => {
   it.effect("keeps whitespace or quotes around a secret, and logs a warning", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
-      const logger = Logger.make<unknown, void>(({ message }) => void lines.push(`${message}`))
       const secrets = {
         secret: "\"in double quotes\"",
         otherSecret: "ends with a blank ",
         clientSecret: "'single quotes"
       }
       const read = (env: Record<string, string>) =>
-        Effect.provide(withEnvironment(env)(EnvConfig.read()), Logger.layer([logger]))
+        Effect.provide(withEnvironment(env)(EnvConfig.read()), Logs.into(lines))
       yield* read({ secret: "nothing 'around' it" })
       assert.lengthOf(lines, 0)
       const { otherSecret } = yield* read(secrets)

@@ -1,10 +1,11 @@
 /** Tests remote clients on links that are slow or fail silently. */
 import { TcpTransport } from "@effect-raft/transport"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Schedule, Schema, Stream } from "effect"
+import { Context, Effect, Layer, Logger, Schema, Stream } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Replicated from "effect-raft/Replicated"
 import { connect, createServer, type Server, type Socket } from "node:net"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { freePort } from "./freePort.ts"
 
 class Page extends Replicated.Service<Page>()("app/Page", {
@@ -97,12 +98,10 @@ describe("a client", () => {
       const seen: Array<number> = []
       const watch = Stream.runForEach(Replicated.watch(Page, "Size"), (size) => Effect.sync(() => seen.push(size)))
       yield* Effect.forkScoped(Effect.provideService(watch, Page, page))
-      while (seen.length === 0) yield* Effect.sleep(10)
+      yield* eventually("the watch has its first value", () => seen.length > 0, { every: 10 })
       link.cut()
       yield* onNode.Put({ text: "new" })
       assert.strictEqual(yield* page.Size(), 3)
-      yield* Effect.suspend(() => seen.includes(3) ? Effect.void : Effect.fail("not yet")).pipe(
-        Effect.retry({ schedule: Schedule.spaced(10), times: 300 })
-      )
+      yield* eventually("the watch has the new size", () => seen.includes(3), { every: 10, within: "4 seconds" })
     }).pipe(quiet))
 })

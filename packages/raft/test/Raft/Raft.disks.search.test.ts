@@ -1,10 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Effect, Exit, Logger, Metric, Option } from "effect"
+import { Clock, Effect, Exit, Metric, Option } from "effect"
 import { LastResort } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../../test/fixtures/Logs.ts"
 import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, elapse, result, seeded } = TestNodes
@@ -62,9 +63,8 @@ describe("a disk that has lost entries", () => {
     it.effect(`is reported ${isWitness ? "by a witness" : "by its node"} while it runs, even after the repair`, () =>
       seeded(Effect.gen(function*() {
         const lines: Array<string> = []
-        const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Warn" && lines.push(String(message))))
         const nodes = yield* TestNodes.make(isWitness ? { witnesses: ["n3"] } : {}).pipe(
-          Effect.provide(Logger.layer([logger]))
+          Effect.provide(Logs.into(lines, "Warn"))
         )
         const leader = yield* propose(nodes, "a")
         for (const command of ["b", "c"]) yield* propose(nodes, command)
@@ -75,7 +75,7 @@ describe("a disk that has lost entries", () => {
         yield* nodes.stop(id)
         const { last } = disk.recovered.log
         MemoryStorage.damage(disk, last - 1)
-        yield* nodes.start(id).pipe(Effect.provide(Logger.layer([logger])))
+        yield* nodes.start(id).pipe(Effect.provide(Logs.into(lines, "Warn")))
         yield* TestClock.adjust(5000)
 
         assert.isUndefined(disk.damaged, "the leader has repaired it")

@@ -1,8 +1,9 @@
 /** Tests that nodes of different clusters reject each other, cause no harm, and log the next step. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Logger } from "effect"
+import { Effect, Exit } from "effect"
 import { type Past, Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../../test/fixtures/Logs.ts"
 import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 
 const { member, result, seeded } = TestNodes
@@ -10,10 +11,7 @@ const { member, result, seeded } = TestNodes
 /** Runs a test in virtual time and passes it the warnings logged so far. */
 const withWarnings = <A, E, R>(test: (warnings: ReadonlyArray<string>) => Effect.Effect<A, E, R>) => {
   const warnings: Array<string> = []
-  const logger = Logger.make<unknown, void>(({ logLevel, message }) => {
-    if (logLevel === "Warn") warnings.push(String(message))
-  })
-  return seeded(test(warnings)).pipe(Effect.provide(Logger.layer([logger])))
+  return seeded(test(warnings)).pipe(Effect.provide(Logs.into(warnings, "Warn")))
 }
 
 /** Records the cluster ID (`origin`) that each node sends in its handshake. */

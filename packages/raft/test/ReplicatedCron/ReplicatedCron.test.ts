@@ -1,9 +1,10 @@
 /** Tests the schedule, retries and failover of cron jobs. */
 import { RaftNode } from "@effect-raft/node"
 import { assert, it } from "@effect/vitest"
-import { Cause, Cron, Effect, Exit, Layer, Logger, Schedule } from "effect"
+import { Cause, Cron, Effect, Exit, Layer, Schedule } from "effect"
 import { Raft, ReplicatedCron } from "effect-raft"
 import * as CronOverview from "effect-raft/shared/CronOverview"
+import * as Logs from "../../../../test/fixtures/Logs.ts"
 import { ids, minute, scenario, until } from "../clusters/CronCluster.ts"
 
 it.effect("each occurrence runs once, and nothing is written between occurrences", () =>
@@ -179,7 +180,7 @@ it.effect.each([["1 * * * *", "fails the layer"], ["0 * * * *", "logs an error"]
         ReplicatedCron.make({ name: "job", cron: Cron.parseUnsafe(cron), execute: Effect.void })
       const exit = yield* Layer.merge(jobOf("0 * * * *"), jobOf(second!)).pipe(
         Layer.provide(RaftNode.layerMemory([])),
-        Layer.provide(Logger.layer([Logger.make(({ message }) => errors.push(String(message)))])),
+        Layer.provide(Logs.into(errors)),
         Layer.build,
         Effect.exit
       )

@@ -1,9 +1,10 @@
 /** Whole nodes whose storage fails to read. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Logger, Option } from "effect"
+import { Effect, Option } from "effect"
 import { noSnapshots } from "effect-raft/StateMachine"
 import { Corrupt, Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../../../test/fixtures/Logs.ts"
 import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 
 const failures = {
@@ -19,7 +20,7 @@ type Method = "read" | "readSnapshot"
 /** A cluster whose stopped member n3 lacks two commands, which the others have only on disk. */
 const make = Effect.fnUntraced(function*(options: TestNodes.Options = {}) {
   const faults = new Map<string, { readonly failure: Effect.Effect<never, StorageError>; left: number }>()
-  const seen = { failures: 0, lines: new Array<unknown>() }
+  const seen = { failures: 0, lines: new Array<string>() }
   const unlessFaulty = <A>(id: string, method: Method, read: Effect.Effect<A, StorageError>) => {
     const fault = faults.get(`${id} ${method}`)
     if (fault === undefined || fault.left-- <= 0) return read
@@ -34,8 +35,7 @@ const make = Effect.fnUntraced(function*(options: TestNodes.Options = {}) {
       readSnapshot: (...range) => unlessFaulty(id, "readSnapshot", storage.readSnapshot(...range))
     })
   })
-  const logger = Logger.layer([Logger.make(({ message }) => seen.lines.push(message))])
-  const start = (id: string) => Effect.provide(nodes.start(id), logger)
+  const start = (id: string) => Effect.provide(nodes.start(id), Logs.into(seen.lines))
   const catchesUp = (id: string) =>
     nodes.until(Effect.sync(() => Option.liftPredicate(nodes.get(id).applied.join(), (all) => all === "a,b")))
   yield* nodes.awaitLeader
@@ -118,7 +118,7 @@ describe.each(["read", "readSnapshot"] as const)("a failure of %s", (method) => 
       fail(leader.id, method, "failed", 3)
       yield* rejoin
       assert.deepStrictEqual(yield* alarms, [])
-      assert.lengthOf(seen.lines.filter((line) => String(line).includes("the cause")), 1)
+      assert.lengthOf(seen.lines.filter((line) => line.includes("the cause")), 1)
     }))
 
   it.effect("stops a replaying node only if it lasts", () =>

@@ -1,8 +1,9 @@
 import { assert, it } from "@effect/vitest"
-import { Clock, Effect, Fiber, Logger } from "effect"
+import { Clock, Effect, Fiber } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { Failed, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../../../test/fixtures/Logs.ts"
 import { EngineClock } from "../../../src/internal/clocks/engineClock.ts"
 import * as LogWriter from "../../../src/internal/driver/logWriter.ts"
 
@@ -35,7 +36,7 @@ it.effect("a closing node finishes its in-flight and queued writes", () =>
 
 it.effect("a closing node logs the failure of its last write", () =>
   Effect.gen(function*() {
-    const lines: Array<unknown> = []
+    const lines: Array<string> = []
     const error = new StorageError({ reason: new Failed({ operation: "write", path: "log", cause: "EIO" }) })
     const writer = LogWriter.make({
       storage: { ...yield* MemoryStorage.make(MemoryStorage.makeDisk()), write: () => Effect.fail(error) },
@@ -44,7 +45,7 @@ it.effect("a closing node logs the failure of its last write", () =>
       onPersisted: () => {},
       onTimed: () => {}
     })
-    const logged = Effect.provide(writer.run, Logger.layer([Logger.make(({ message }) => lines.push(message))]))
+    const logged = Effect.provide(writer.run, Logs.into(lines))
     const running = yield* Effect.forkChild(logged, { startImmediately: true })
     yield* TestClock.adjust(1)
     writer.push(1, { boundary: undefined, entries: undefined, hardState: undefined, truncateAfter: undefined })

@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Logger, Option } from "effect"
+import { Effect, Exit, Option } from "effect"
 import { Storage } from "effect-raft/Storage"
 import { type Envelope, Transport } from "effect-raft/Transport"
+import * as Logs from "../../../../../test/fixtures/Logs.ts"
 import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, result, seeded, until } = TestNodes
@@ -47,8 +48,7 @@ describe("a command within the configured limit but larger than", () => {
       ["a storage record", { storage: (_: string, storage: Storage["Service"]) => limitStorage(storage) }]
     ] as const
   )("%s is rejected, and the cluster keeps working", ([, wrappers]) => {
-    const logs: Array<unknown> = []
-    const logger = Logger.make(({ message }) => void logs.push(message))
+    const logs: Array<string> = []
     return seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config, ...wrappers })
       const { id, raft } = yield* nodes.awaitLeader
@@ -74,6 +74,6 @@ describe("a command within the configured limit but larger than", () => {
       assert.isTrue(Exit.isSuccess(many), `${many}`)
       yield* until(Effect.sync(() => nodes.get(stopped).applied.length === 500 ? Option.some(true) : Option.none()))
       assert.include(`${logs}`, "maxCommandBytes is 4194304, but commands are limited to 1000 bytes")
-    })).pipe(Effect.provide(Logger.layer([logger])))
+    })).pipe(Effect.provide(Logs.into(logs)))
   })
 })

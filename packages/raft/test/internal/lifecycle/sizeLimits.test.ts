@@ -1,11 +1,11 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger } from "effect"
+import { Effect } from "effect"
+import * as Logs from "../../../../../test/fixtures/Logs.ts"
 import { fit } from "../../../src/internal/lifecycle/sizeLimits.ts"
 import { defaults } from "../../../src/RaftConfig.ts"
 
 it.effect("a node lowers its limits to those of its transport and storage, and logs which one is lower", () => {
   const lines: Array<string> = []
-  const logger = Logger.make(({ message }) => void lines.push(String(message)))
   return Effect.gen(function*() {
     const fitted = Effect.fnUntraced(function*(sendable: number, storable: number) {
       const limits = yield* fit(defaults, { maxEntryBytes: sendable }, { maxEntryBytes: storable })
@@ -19,5 +19,5 @@ it.effect("a node lowers its limits to those of its transport and storage, and l
     assert.deepStrictEqual(yield* fitted(0, 1000), [1, 1, 1, 1])
     const sources = lines.map((line) => /that is the (transport's limit|storage's limit)/.exec(line)?.[1])
     assert.deepStrictEqual(sources, ["transport's limit", "storage's limit", "transport's limit"])
-  }).pipe(Effect.provide(Logger.layer([logger])))
+  }).pipe(Effect.provide(Logs.into(lines)))
 })

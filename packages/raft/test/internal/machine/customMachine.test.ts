@@ -1,10 +1,11 @@
 /** Most tests run a node with a state machine that has the whole log, or is a part with or without an apply queue. */
 import { assert, describe, it } from "@effect/vitest"
-import { Cause, Context, Effect, Latch, Layer, Logger, Stream } from "effect"
+import { Cause, Context, Effect, Latch, Layer, Stream } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Part, Raft, RaftConfig, Replicated, StateMachine } from "effect-raft"
 import * as BorrowedPayloads from "effect-raft/shared/BorrowedPayloads"
 import { Failed, Storage, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../../../test/fixtures/Logs.ts"
 import { settle } from "../../../../../test/fixtures/VirtualTime.ts"
 import * as CustomMachine from "../../../src/internal/machine/customMachine.ts"
 
@@ -35,7 +36,7 @@ const start = Effect.fnUntraced(function*(
     Layer.effect(Storage, Effect.map(MemoryStorage.make(disk), wrap)),
     Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer()),
     RaftConfig.layer({ shutdownTimeout: 0, requestTimeout: 100_000 }),
-    Logger.layer([Logger.make(({ logLevel, message }) => logLevel === "Warn" && warnings.push(String(message)))])
+    Logs.into(warnings, "Warn")
   ]))
   const raft = Context.get(services, Raft.Raft)
   const access = Context.get(services, Access)
@@ -286,8 +287,8 @@ describe("the replies to a batch", () => {
   it.effect("end at the first unsupported command, with a warning if the state machine has continued", () =>
     Effect.gen(function*() {
       const unsupported = new StateMachine.CommandUnsupported({ detail: "upgrade this node" })
-      const lines: Array<unknown> = []
-      const logged = Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))]))
+      const lines: Array<string> = []
+      const logged = Effect.provide(Logs.into(lines))
       assert.deepStrictEqual([yield* logged(applyWith([1, unsupported])), lines], [[1, unsupported], []])
       assert.deepStrictEqual(yield* logged(applyWith([1, unsupported, 3])), [1, unsupported])
       assert.include(lines.join(), "has continued after a command that it does not support")

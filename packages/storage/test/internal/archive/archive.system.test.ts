@@ -7,6 +7,7 @@ import * as Entries from "effect-raft/Entries"
 import { crc32 } from "effect-raft/shared/Checksum"
 import { linkSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { eventually } from "../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { Disk } from "../../../src/internal/disk/disk.ts"
 import { FreeBytes } from "../../../src/internal/disk/diskMonitor.ts"
@@ -213,7 +214,7 @@ describe.each([
       yield* advance(1, 2)
       free = 100 * 1024 * 1024
       const isEmpty = () => readdirSync(join(directory, name)).length === 0
-      yield* Effect.raceFirst(storage.watch!(Effect.die), Effect.repeat(Effect.sleep(10), { until: isEmpty }))
+      yield* Effect.raceFirst(storage.watch!(Effect.die), eventually("the archive is empty", isEmpty, { every: 10 }))
       yield* advance(3)
       assert.isTrue(isEmpty())
       free = Infinity

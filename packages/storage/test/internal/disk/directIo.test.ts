@@ -3,7 +3,6 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Failed, StorageError } from "effect-raft/Storage"
 import * as fs from "node:fs"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { DirectIo } from "../../../src/internal/disk/directIo.ts"
@@ -13,11 +12,10 @@ import { commands, live, open, states, write, writes } from "../../workload.ts"
 const failed = (path: string) => (cause: unknown, offset: number) =>
   new StorageError({ reason: new Failed({ operation: "write", path, cause, offset }) })
 
-/** Whether the temporary directory accepts a direct write. It does not use the code under test. */
-const supportsDirectIo = (): boolean => {
+/** Whether a directory accepts a direct write. It does not use the code under test. */
+const supportsDirectIo = (directory: string): boolean => {
   const { O_CREAT, O_DIRECT, O_WRONLY } = fs.constants
   if (O_DIRECT === undefined) return false
-  const directory = fs.mkdtempSync(join(tmpdir(), "direct-"))
   let file: number | undefined
   try {
     file = fs.openSync(join(directory, "probe"), O_CREAT | O_WRONLY | O_DIRECT)
@@ -29,7 +27,6 @@ const supportsDirectIo = (): boolean => {
     throw error
   } finally {
     if (file !== undefined) fs.closeSync(file)
-    fs.rmSync(directory, { recursive: true })
   }
 }
 
@@ -45,7 +42,9 @@ const directFile = Effect.fnUntraced(function*(initial: string) {
 /** Batch sizes, each filled with its own letter: within a block, across several blocks, and up to a block boundary. */
 const sizes = [1, 100, 3000, 4096, 5, 70_000, 4096 * 3 - 7, 7, 300_000, 12, 12]
 
-describe.runIf(supportsDirectIo())("a direct write", () => {
+const isSupported = Effect.runSync(Effect.scoped(Effect.map(temporaryDirectory, supportsDirectIo)))
+
+describe.runIf(isSupported)("a direct write", () => {
   it.effect("appends to the file and pads it with zeros, on the event loop and in the thread pool", () =>
     Effect.gen(function*() {
       const { direct, path } = yield* directFile("a header")

@@ -3,14 +3,14 @@ import { Clock, Effect } from "effect"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import * as DiskMonitor from "../../../src/internal/disk/diskMonitor.ts"
 import { patched } from "../../PatchedSystem.ts"
 
 describe("the disk monitor", () => {
   it.effect("survives an error in its first check, and still detects a later replacement", () =>
     Effect.gen(function*() {
-      const directory = fs.mkdtempSync(join(tmpdir(), "effect-raft-"))
-      yield* Effect.addFinalizer(() => Effect.sync(() => fs.rmSync(directory, { recursive: true })))
+      const directory = yield* temporaryDirectory
       const file = { path: join(directory, "data") }
       // A link to itself makes `stat` fail with ELOOP.
       fs.symlinkSync(file.path, file.path)

@@ -3,8 +3,9 @@ import { empty, Kind } from "@effect-raft/transport/Frame"
 import { encode } from "@effect-raft/transport/MessageCodec"
 import { partBytes } from "@effect-raft/transport/SendQueue"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Logger, Scope } from "effect"
+import { Effect, Exit, Scope } from "effect"
 import { LogPosition } from "effect-raft/engine"
+import * as Logs from "../../../../../test/fixtures/Logs.ts"
 import { chunk, connectedPeer, fillQueue, heartbeat, largeAppend, quiet, startNodeM, vote } from "../../loneNode.ts"
 import { connect, listen } from "../../RawPeer.ts"
 
@@ -403,8 +404,7 @@ describe("joining", () => {
 describe("the log", () => {
   it.live("has one line per problem, however often it occurs", () =>
     Effect.gen(function*() {
-      const lines: Array<unknown> = []
-      const logger = Logger.make<unknown, void>(({ message }) => void lines.push(...[message].flat()))
+      const lines: Array<string> = []
       yield* Effect.gen(function*() {
         const m = yield* startNodeM()
         yield* m.setMembers([{ id: "z", address: "127.0.0.1:1" }, { id: "m", address: `127.0.0.1:${m.port}` }])
@@ -419,7 +419,7 @@ describe("the log", () => {
           yield* eventually("the peer is disconnected", () => unknownPeer.isClosed)
         }
         yield* eventually("all problems are logged", () => lines.length >= 3)
-      }).pipe(Effect.provide(Logger.layer([logger])))
+      }).pipe(Effect.provide(Logs.into(lines)))
 
       assert.deepStrictEqual([...lines].sort(), ["malformed frame", "not connected", "refused"])
     }))

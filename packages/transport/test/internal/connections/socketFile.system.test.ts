@@ -5,11 +5,11 @@ import * as Listening from "@effect-raft/transport/Listening"
 import { defaults } from "@effect-raft/transport/TcpOptions"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
-import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { createServer, type Socket } from "node:net"
 import { join } from "node:path"
+import * as Child from "../../../../../test/fixtures/Child.ts"
 import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { collectGarbage } from "../../../../raft/test/fixtures/collectGarbage.ts"
 import { freePort } from "../../freePort.ts"
@@ -17,14 +17,12 @@ import { quiet, startNodeM, vote } from "../../loneNode.ts"
 import { connect } from "../../RawPeer.ts"
 
 /** Listens in a child process and kills it, which leaves a stale socket file. */
-const leaveStaleSocket = (path: string) =>
-  Effect.promise(async () => {
-    const script = `require("net").createServer().listen(${JSON.stringify(path)}, () => console.log("here"))`
-    const child = spawn(process.execPath, ["-e", script], { stdio: ["ignore", "pipe", "inherit"] })
-    await once(child.stdout, "data")
-    child.kill("SIGKILL")
-    await once(child, "exit")
-  })
+const leaveStaleSocket = Effect.fnUntraced(function*(path: string) {
+  const script = `require("net").createServer().listen(${JSON.stringify(path)}, () => console.log("here"))`
+  const child = yield* Child.start(process.execPath, ["-e", script])
+  yield* child.awaitOutput(/^here$/m)
+  yield* child.stop("SIGKILL")
+}, Effect.scoped)
 
 const reasonOf = (listen: string) =>
   Effect.map(

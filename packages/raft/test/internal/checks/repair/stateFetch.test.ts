@@ -1,10 +1,11 @@
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Layer, Logger, Schema } from "effect"
+import { Context, Effect, Fiber, Layer, Schema } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import { member, seeded } from "../../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "../../parts/FakePart.ts"
 import * as MixedCluster from "../../parts/MixedCluster.ts"
@@ -183,7 +184,6 @@ it.effect("if all members restart with an edited command, they resume once one i
 
 it.effect("an unreadable state blocks the node with one error, after one request to each member", () => {
   const errors: Array<string> = []
-  const logger = Logger.make(({ logLevel, message }) => logLevel === "Error" && errors.push(String(message)))
   return seeded(
     Effect.gen(function*() {
       const { followers: [follower], leader, restart } = yield* MixedCluster.make({ node: v1 })
@@ -196,7 +196,7 @@ it.effect("an unreadable state blocks the node with one error, after one request
       assert.match(errors.join(), /either: test\/Points: .*If a newer version wrote it, start that version/)
       assert.deepInclude(yield* errorOf(node.words.propose("a")), { _tag: "Busy", kind: "Blocked" })
       assert.strictEqual(yield* totalOf(yield* restart(node.id, v1)), 1)
-    }).pipe(Effect.provide(Logger.layer([logger])))
+    }).pipe(Effect.provide(Logs.into(errors, "Error")))
   )
 })
 

@@ -3,6 +3,7 @@ import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger, Schema } from "effect"
 import { Migration, Raft, Replicated } from "effect-raft"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 
 const State = Schema.Struct({ cents: Schema.Int, fees: Schema.Int })
 class Till extends Replicated.Service<Till>()("app/Till", {
@@ -40,11 +41,10 @@ it.effect.each([
   { nodes: 3, stored: "a fetched state" }
 ])("one of $nodes nodes with $stored stops for a moved step, and accepts the correction", ({ nodes, stored }) => {
   const log: Array<string> = []
-  const logger = Logger.layer([Logger.make(({ message }) => log.push(String(message)))])
   const edit = stored === "a fetched state" ? closed : release
   let deployed = release(toCents)
   return TestCluster.scenario(
-    (options: Raft.Options) => Layer.provide(deployed(options), logger),
+    (options: Raft.Options) => Layer.provide(deployed(options), Logs.into(log)),
     (cluster) =>
       Effect.gen(function*() {
         const deploy = Effect.fnUntraced(function*(next: typeof deployed) {

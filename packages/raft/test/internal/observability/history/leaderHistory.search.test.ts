@@ -1,11 +1,12 @@
 /** Tests that nodes record past leaders and the reason for each leader change. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Logger } from "effect"
+import { Effect, Exit } from "effect"
 import { LastResort } from "effect-raft/engine"
 import * as Operator from "effect-raft/Operator"
 import * as Raft from "effect-raft/Raft"
 import { type Notes, Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 
 const { bytes, result, seeded } = TestNodes
@@ -42,7 +43,6 @@ const intercept =
 describe("the leader history", () => {
   it.effect("records loss of contact with the previous leader, and logs one line per leader", () => {
     const lines: Array<string> = []
-    const logger = Logger.make(({ message }) => void lines.push(String(message)))
     return seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const first = yield* nodes.awaitLeader
@@ -62,7 +62,7 @@ describe("the leader history", () => {
       const leaders = yield* leadersOf(nodes, second.id)
       assert.deepStrictEqual(leaders.map(({ leader }) => leader), [first.id, second.id])
       assert.isAbove((leaders[1]?.since ?? 0) - (leaders[0]?.since ?? 0), 100)
-    })).pipe(Effect.provide(Logger.layer([logger])))
+    })).pipe(Effect.provide(Logs.into(lines)))
   })
 
   it.effect("records whether the application or an operator requested a transfer", () =>

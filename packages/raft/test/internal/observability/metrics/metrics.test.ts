@@ -4,6 +4,7 @@ import { Effect, Logger, Metric, References } from "effect"
 import { CommandUnsupported } from "effect-raft/StateMachine"
 import type { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import * as TestNodes from "../../../../../../test/fixtures/TestNodes.ts"
 import { release } from "../../../../src/internal/observability/status/version.ts"
 
@@ -26,9 +27,8 @@ const valuesOf = Effect.fnUntraced(function*(node: string) {
 const observed = <A, E, R>(test: (lines: ReadonlyArray<string>) => Effect.Effect<A, E, R>) =>
   Effect.suspend(() => {
     const lines: Array<string> = []
-    const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Info" && lines.push(String(message))))
     return seeded(test(lines)).pipe(
-      Effect.provide(Logger.layer([logger])),
+      Effect.provide(Logs.into(lines, "Info")),
       Effect.provideService(Metric.MetricRegistry, new Map())
     )
   })

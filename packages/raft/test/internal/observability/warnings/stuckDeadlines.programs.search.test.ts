@@ -4,8 +4,9 @@
  */
 import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Metric, Schema } from "effect"
+import { Effect, Layer, Metric, Schema } from "effect"
 import { Raft, Table } from "effect-raft"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import { Client, custom, type Program, type Step, typed } from "../../../fixtures/DeadlinePrograms.ts"
 
 /** A queue of deadlines. `calls` stands for the other changes of `onDue`. */
@@ -279,9 +280,8 @@ it.effect.each([...correct, ...faulty].map((row) => [row.name, row] as const))(
       // Five minutes at full pace are 30,000 entries, which one node applies three times as fast as three nodes.
       const ids = row.alarm?.[0] === 300 && row.pace === "full" ? ["n1"] : ["n1", "n2", "n3"]
       const lines: Array<string> = []
-      const logger = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
       yield* TestCluster.scenario(
-        (node) => Layer.provide(row.program.layer(node), logger),
+        (node) => Layer.provide(row.program.layer(node), Logs.into(lines)),
         (cluster) => check(row, cluster, ids),
         { nodes: ids.length, startDate: "2027-01-01" }
       )

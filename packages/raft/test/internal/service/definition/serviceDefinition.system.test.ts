@@ -1,9 +1,10 @@
 /** What the compiler prints for common mistakes in a service. */
 import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
 import * as fs from "node:fs"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 
 const service = `
 import { Effect, Layer, Schema } from "effect"
@@ -38,14 +39,14 @@ const mistakes = [
 
 const flags = "--noEmit --strict --skipLibCheck --module nodenext --allowImportingTsExtensions --pretty false"
 
-it("each type error shows the remedy, and not the service's definition", ({ onTestFinished }) => {
-  const cwd = fs.mkdtempSync(join(tmpdir(), "type-errors-"))
-  onTestFinished(() => fs.rmSync(cwd, { recursive: true }))
-  fs.symlinkSync(join(import.meta.dirname, "../../../../../../node_modules"), join(cwd, "node_modules"))
-  fs.writeFileSync(join(cwd, "app.mts"), service + mistakes.map(([code]) => code).join("\n"))
-  const { stdout } = spawnSync("tsc", [...flags.split(" "), "app.mts"], { cwd, encoding: "utf8" })
-  const errors = stdout.split(/^app\.mts/m).slice(1)
-  assert.lengthOf(errors, mistakes.length, stdout)
-  mistakes.forEach(([, remedy], index) => assert.include(errors[index], remedy))
-  assert.notInclude(stdout, "commands:")
-})
+it.effect("each type error shows the remedy, and not the service's definition", () =>
+  Effect.gen(function*() {
+    const cwd = yield* temporaryDirectory
+    fs.symlinkSync(join(import.meta.dirname, "../../../../../../node_modules"), join(cwd, "node_modules"))
+    fs.writeFileSync(join(cwd, "app.mts"), service + mistakes.map(([code]) => code).join("\n"))
+    const { stdout } = spawnSync("tsc", [...flags.split(" "), "app.mts"], { cwd, encoding: "utf8" })
+    const errors = stdout.split(/^app\.mts/m).slice(1)
+    assert.lengthOf(errors, mistakes.length, stdout)
+    mistakes.forEach(([, remedy], index) => assert.include(errors[index], remedy))
+    assert.notInclude(stdout, "commands:")
+  }))

@@ -1,17 +1,17 @@
 /** A loss that older versions accept is still accepted, but is logged. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, HashMap, Logger, Option, Schema, SchemaTransformation, Stream } from "effect"
+import { Effect, HashMap, Option, Schema, SchemaTransformation, Stream } from "effect"
 import { Replicated } from "effect-raft"
 import * as Text from "effect-raft/shared/Text"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
 const logOf = <E, R>(effect: Effect.Effect<unknown, E, R>) => {
   const lines: Array<string> = []
-  const logger = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
-  return Effect.as(Effect.provide(effect, logger), lines)
+  return Effect.as(Effect.provide(effect, Logs.into(lines)), lines)
 }
 
 const machineOf = (state: Codec, initial: unknown) =>

@@ -7,6 +7,7 @@ import { Effect, HashMap, Logger, Option, Result, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
 import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 
 type Machine = StateMachine["Service"]
 
@@ -192,10 +193,10 @@ it.effect.each<Case>([
     // This state has no `Contact`, which would make every union prefer its closest member.
     const Alone = Replicated.Service()("test/Alone", { state: each.schema, commands: {}, queries: {} })
     const member = yield* Replicated.describe([Alone.toLayer(each.value, {})]).machine
-    const messages: Array<unknown> = []
+    const messages: Array<string> = []
     yield* Effect.provide(
       apply(member, "current"),
-      Logger.layer([Logger.make(({ message }) => messages.push(message))])
+      Logs.into(messages)
     )
     assert.include(messages.join(), "dropped a field")
   }))
@@ -205,8 +206,8 @@ it.effect("a command warns if the legacy rule drops a union's field", () =>
     const schema = Schema.Array(Union([Schema.NullOr(Id), Struct({ id: Text, extra: Int })]))
     const { apply, machine } = serviceOf({ schema, value: [extra] }, "command")
     const member = yield* machine
-    const messages: Array<unknown> = []
-    yield* Effect.provide(apply(member, "Set"), Logger.layer([Logger.make(({ message }) => messages.push(message))]))
+    const messages: Array<string> = []
+    yield* Effect.provide(apply(member, "Set"), Logs.into(messages))
     assert.match(messages.join(), /Set dropped a field in entry 1: .* extra/)
   }))
 
@@ -235,9 +236,8 @@ it.effect("a snapshot for a rollback keeps a union's field beside a derived prop
       const { apply, machine } = serviceOf(each, "command")
       const member = yield* machine
       for (const entry of ["current", "Set", "legacy"] as const) yield* apply(member, entry)
-      const lines: Array<unknown> = []
-      const logger = Logger.layer([Logger.make(({ message }) => lines.push(message))])
-      assert.include(yield* Effect.provide(textOf(member), logger), "discount")
+      const lines: Array<string> = []
+      assert.include(yield* Effect.provide(textOf(member), Logs.into(lines)), "discount")
       assert.notInclude(lines.join(), "a snapshot dropped a field")
     }
   }).pipe(Effect.provide(Logger.layer([]))))

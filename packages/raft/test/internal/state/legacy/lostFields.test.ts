@@ -1,7 +1,8 @@
 /** Tests the warnings about fields that the snapshots of older versions drop, and that normalization drops too. */
 import { assert, it } from "@effect/vitest"
-import { Effect, HashMap, Logger, Schema, Stream } from "effect"
+import { Effect, HashMap, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -23,8 +24,8 @@ const Lists = Struct({ list: Schema.optionalKey(List(Int)) })
 const Other = Replicated.Service()("test/Other", { state: Int, commands: {}, queries: {} })
 
 const logOf = Effect.fnUntraced(function*<E>(effect: Effect.Effect<unknown, E>) {
-  const lines: Array<unknown> = []
-  yield* Effect.provide(effect, Logger.layer([Logger.make(({ message }) => lines.push(message))]))
+  const lines: Array<string> = []
+  yield* Effect.provide(effect, Logs.into(lines))
   return lines.join()
 })
 

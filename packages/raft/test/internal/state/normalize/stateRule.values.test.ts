@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Schema, SchemaTransformation, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
@@ -103,9 +104,8 @@ it.effect("a union beside a derived property keeps its fields in an upgrade and 
       assert.isTrue(yield* add)
       for (const version of ["current", "legacy"] as const) {
         yield* enable(live, version)
-        const lines: Array<unknown> = []
-        const logger = Logger.layer([Logger.make(({ message }) => lines.push(message))])
-        const text = yield* Effect.provide(restart(version), logger)
+        const lines: Array<string> = []
+        const text = yield* Effect.provide(restart(version), Logs.into(lines))
         assert.include(text, "phone")
         assert.strictEqual(lines.join().includes("will be lost when"), version === "legacy")
       }

@@ -1,9 +1,10 @@
 /** Two processes use the same runner address, through misconfiguration or after a restart. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger } from "effect"
+import { Context, Effect, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { Runner, RunnerAddress, RunnerStorage, ShardId } from "effect/cluster"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import * as Stores from "../../../../src/index.ts"
 import * as TestStores from "../../../TestStores.ts"
 
@@ -25,16 +26,16 @@ const run = Effect.fnUntraced(function*(services: Context.Context<RunnerStorage.
 describe("two remote clients with the same address", () => {
   it.effect("log the conflict, and each shard has only one owner until that owner dies", () =>
     Effect.gen(function*() {
-      const lines: Array<unknown> = []
+      const lines: Array<string> = []
       yield* TestStores.three
       const [one, other] = [yield* run(yield* TestStores.remoteClient), yield* run(yield* TestStores.remoteClient)]
       assert.notStrictEqual(one.machine, other.machine)
       const both = Effect.delay(Effect.all([one.poll, other.poll]), "10 seconds")
       const polls = yield* Effect.replicateEffect(both, 9).pipe(
-        Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(...[message].flat()))]))
+        Effect.provide(Logs.into(lines))
       )
       assert.deepStrictEqual(polls, polls.map(() => [2, 0]))
-      assert.lengthOf(lines.filter((line) => String(line).includes("another process runs as localhost:34431")), 2)
+      assert.lengthOf(lines.filter((line) => line.includes("another process runs as localhost:34431")), 2)
 
       // The first process stops responding. It may only be partitioned, so it keeps its locks for all 35 seconds.
       const later = yield* Effect.replicateEffect(Effect.delay(other.poll, "8 seconds"), 6)

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Latch } from "effect"
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
+import { eventually } from "../../../../../../../test/fixtures/eventually.ts"
 import * as Deadlines from "../../../../../src/internal/primitives/deadlines.ts"
 import * as HttpEndpoints from "../../../../../src/internal/remote/client/http/httpEndpoints.ts"
 
@@ -130,7 +131,7 @@ describe("a member over HTTP", () => {
       assert.deepInclude(yield* send(url, "reject", attempt), { isCertain: false })
       yield* Effect.raceFirst(send(url, "abort", attempt), arrived.await)
       assert.deepStrictEqual([sent, deadlines.open.size], [3, 0])
-      while (closed.length < 2) yield* Effect.sleep(5)
+      yield* eventually("both responses are closed", () => closed.length >= 2, { every: 5 })
       assert.deepStrictEqual(closed, ["reject", "abort"])
 
       const cancelled = yield* send(url, "answer", { ...attempt, maySend: () => false })

@@ -18,6 +18,7 @@ import {
 import { Locks, MemoryNetwork, MemoryStorage, Raft, Replicated, ReplicatedRef } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
 import { inspect, isDeepStrictEqual } from "node:util"
+import * as Logs from "../../../../../../../test/fixtures/Logs.ts"
 import { SeededRandom } from "../../../../../../../test/fixtures/SeededRandom.ts"
 import { settle } from "../../../../../../../test/fixtures/VirtualTime.ts"
 import * as EventSourceWatch from "../../../../../src/internal/hosting/eventSourceWatch.ts"
@@ -379,9 +380,8 @@ describe("an overlapping union", () => {
     Effect.gen(function*() {
       class Point extends Schema.Class<Point>("Point")(Narrow.fields) {}
       const { Cell, layer } = cellOf(Schema.Union([Narrow, Point]), new Point({ a: 1 }))
-      const logged: Array<unknown> = []
-      const logger = Logger.layer([Logger.make(({ message }) => logged.push(message))])
-      const context = yield* Effect.provide(start(layer), logger)
+      const logged: Array<string> = []
+      const context = yield* Effect.provide(start(layer), Logs.into(logged))
       const state = yield* Effect.delay(Context.get(context, Cell).Get(), 1000)
       assert.deepStrictEqual(state, { a: 1 })
       assert.notInstanceOf(state, Point)

@@ -8,7 +8,6 @@ import {
   Graph,
   HashMap,
   HashSet,
-  Logger,
   Redacted,
   Schema,
   SchemaTransformation,
@@ -16,6 +15,7 @@ import {
 } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed } from "effect-raft/StateMachine"
+import * as Logs from "../../../../../../../test/fixtures/Logs.ts"
 import { SessionTable } from "../../../../../src/internal/commands/sessions/sessionTable.ts"
 import * as SessionTableSnapshot from "../../../../../src/internal/commands/sessions/sessionTableSnapshot.ts"
 import * as LosslessCodec from "../../../../../src/internal/schema/codec/lossless/losslessCodec.ts"
@@ -227,9 +227,8 @@ describe("a snapshot that older versions restored", () => {
   it.effect("is restored with a warning if a struct of collections has an unknown field", () =>
     Effect.gen(function*() {
       const { restore } = yield* machineOf(Schema.Int)
-      const logged: Array<unknown> = []
-      const logger = Logger.layer([Logger.make(({ message }) => logged.push(message))])
-      yield* Effect.provide(restore(bytesOf(`{"all":[],"removed":[1]}`)), logger)
+      const logged: Array<string> = []
+      yield* Effect.provide(restore(bytesOf(`{"all":[],"removed":[1]}`)), Logs.into(logged))
       assert.match(logged.join(), /dropped.*"removed"/)
     }))
 

@@ -16,6 +16,7 @@ import {
   type Scope
 } from "effect"
 import { Raft, Replicated } from "effect-raft"
+import * as Logs from "../../../../../../../test/fixtures/Logs.ts"
 import * as PayloadCodecs from "../../../../../src/internal/remote/protocol/payloadCodecs.ts"
 import * as LosslessCodec from "../../../../../src/internal/schema/codec/lossless/losslessCodec.ts"
 import * as Registry from "../../../../../src/internal/service/definition/registry.ts"
@@ -176,8 +177,7 @@ it.effect("a migration that returns such a key warns", () =>
       yield* Second.toLayer({}, {}, { migrations: earlier }).machine
     ]
     const warnings: Array<string> = []
-    const logger = Logger.make(({ message }) => warnings.push(String(message)))
-    yield* Effect.provide(after.restore(yield* before.snapshot), Logger.layer([logger]))
+    yield* Effect.provide(after.restore(yield* before.snapshot), Logs.into(warnings))
     assert.include(warnings.join(), `the key "007"`)
   }).pipe(Effect.scoped))
 
@@ -188,10 +188,9 @@ const warningsOf = <E>(
   test: (cluster: Effect.Success<ReturnType<typeof TypedCluster.make>>) => Effect.Effect<unknown, E, Scope.Scope>
 ) => {
   const warnings: Array<string> = []
-  const logger = Logger.make(({ message }) => warnings.push(String(message)))
   return Effect.flatMap(TypedCluster.make({}, ["n1"]), test).pipe(
     Effect.scoped,
-    Effect.provide([RunningClock.layer, Logger.layer([logger])]),
+    Effect.provide([RunningClock.layer, Logs.into(warnings)]),
     Effect.map(() => warnings.filter((text) => text.includes(`the key "007"`)))
   )
 }
