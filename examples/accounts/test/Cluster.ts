@@ -1,12 +1,12 @@
 /** Three node processes of the example, on free ports and in a temporary directory. */
-import { Effect, Schedule } from "effect"
-import { type ChildProcess, spawn } from "node:child_process"
-import { cpSync, mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { Effect, type Scope } from "effect"
+import { cpSync } from "node:fs"
 import { join } from "node:path"
-import { createInterface } from "node:readline"
+import * as Child from "../../../test/fixtures/Child.ts"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { programOf } from "../../../test/fixtures/programs.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { copyPrograms, unpack } from "../../../test/released/Release.ts"
 
 export const program = programOf("accounts")
@@ -38,13 +38,20 @@ interface HttpResult {
 
 export class Cluster {
   readonly #ports: ReadonlyArray<number>
-  readonly directory = mkdtempSync(join(tmpdir(), "accounts-"))
-  /** The lines that the nodes have printed, each prefixed with its node's ID. */
-  readonly output: Array<string> = []
-  readonly #processes = new Map<number, ChildProcess>()
+  readonly directory: string
+  /** Every process that has been started. */
+  readonly #started: Array<Child.Child> = []
+  readonly #running = new Map<number, Child.Child>()
 
-  constructor(ports: ReadonlyArray<number>) {
+  constructor(ports: ReadonlyArray<number>, directory: string) {
     this.#ports = ports
+    this.directory = directory
+  }
+
+  /** The complete lines that the nodes have printed. */
+  get output(): ReadonlyArray<string> {
+    const streams = this.#started.flatMap((child) => [child.stdout(), child.stderr()])
+    return streams.flatMap((text) => text.split("\n").slice(0, -1))
   }
 
   get urls(): ReadonlyArray<string> {
@@ -57,12 +64,11 @@ export class Cluster {
   }
 
   /** Starts a node of the example, or the program of a released version. */
-  start(number: number, file = program, variables: NodeJS.ProcessEnv = {}): void {
+  start(number: number, file = program, variables: NodeJS.ProcessEnv = {}): Effect.Effect<void, never, Scope.Scope> {
     const id = `n${number}`
     const members = numbers.map((each) => `n${each}=127.0.0.1:${this.#ports[each - 1]}`).join()
     const listen = `127.0.0.1:${this.#ports[number - 1]}`
-    const child = spawn(process.execPath, [file], {
-      stdio: ["ignore", "pipe", "pipe"],
+    const started = Child.start(process.execPath, [file], {
       env: {
         ...process.env,
         ...variables,
@@ -76,21 +82,24 @@ export class Cluster {
         SQL_TOKEN: token
       }
     })
-    for (const input of [child.stdout, child.stderr]) {
-      createInterface({ input }).on("line", (line) => this.output.push(`${id} ${line}`))
-    }
-    this.#processes.set(number, child)
+    return Effect.map(started, (child) => {
+      this.#started.push(child)
+      this.#running.set(number, child)
+    })
   }
 
-  /** Stops a process and returns its exit code. */
-  end(number: number, signal: NodeJS.Signals): Effect.Effect<number | null> {
-    return Effect.callback((resume) => {
-      const child = this.#processes.get(number)
-      this.#processes.delete(number)
-      if (child === undefined || child.exitCode !== null) return resume(Effect.succeed(child?.exitCode ?? null))
-      child.once("exit", (code) => resume(Effect.succeed(code)))
-      child.kill(signal)
+  /** Stops a process and returns how it has ended. */
+  end(number: number, signal: NodeJS.Signals): Effect.Effect<Child.Ending> {
+    return Effect.suspend(() => {
+      const child = this.#running.get(number)
+      this.#running.delete(number)
+      return child?.stop(signal) ?? Effect.die(new Error(`n${number} is not running`))
     })
+  }
+
+  /** Runs an effect that needs the running nodes. Dies with the output of a node that ends meanwhile. */
+  whileRunning<A>(effect: Effect.Effect<A>): Effect.Effect<A> {
+    return Effect.suspend(() => [...this.#running.values()].reduce((inner, child) => child.whileRunning(inner), effect))
   }
 
   request(number: number, method: string, path: string, body?: unknown): Effect.Effect<HttpResult> {
@@ -112,24 +121,9 @@ export class Cluster {
   }
 
   untilReady(number: number): Effect.Effect<unknown> {
-    const ready = this.request(number, "GET", "/ready")
-    const check = Effect.suspend(() =>
-      this.#processes.get(number)?.exitCode === null
-        ? ready
-        : Effect.die(new Error(`n${number} has exited:\n${this.output.join("\n")}`))
-    )
-    return Effect.repeat(check, { schedule: Schedule.spaced(50), until: ({ status }) => status === 200 })
+    const isReady = Effect.map(this.request(number, "GET", "/ready"), ({ status }) => status === 200)
+    return this.whileRunning(eventually(`n${number} is ready`, isReady, { every: 50 }))
   }
 }
 
-export const cluster = Effect.acquireRelease(
-  Effect.map(freePorts(6), (ports) => new Cluster(ports)),
-  (cluster) =>
-    Effect.andThen(
-      Effect.forEach(numbers, (number) => cluster.end(number, "SIGKILL")),
-      Effect.sync(() => rmSync(cluster.directory, { recursive: true, force: true }))
-    )
-)
-
-export const until = (condition: () => boolean): Effect.Effect<unknown> =>
-  Effect.repeat(Effect.sync(condition), { schedule: Schedule.spaced(50), until: (holds) => holds })
+export const cluster = Effect.zipWith(freePorts(6), temporaryDirectory, (ports, path) => new Cluster(ports, path))

@@ -6,10 +6,11 @@ import { type Context, Effect, Latch, Layer, Random } from "effect"
 import { SqlError } from "effect/sql"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import * as Seeds from "../../../test/fixtures/Seeds.ts"
 import * as Accounts from "../src/Accounts.ts"
 import * as RemoteSql from "../src/RemoteSql.ts"
-import { type Cluster, cluster, numbers, token, until } from "./Cluster.ts"
+import { type Cluster, cluster, numbers, token } from "./Cluster.ts"
 
 const accounts = 8
 const deposit = 100
@@ -104,7 +105,7 @@ it.live(
   () =>
     Effect.gen(function*() {
       const nodes = yield* cluster
-      for (const number of numbers) nodes.start(number)
+      for (const number of numbers) yield* nodes.start(number)
       yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
       for (let id = 1; id <= accounts; id++) {
         const opened = yield* nodes.request(yield* randomUpTo(3), "POST", "/accounts", {
@@ -122,10 +123,10 @@ it.live(
         // One of the first three victims is the leader.
         for (let kill = 0; kill < Seeds.amount(3, 10); kill++) {
           const victim = numbers[kill % 3]!
-          yield* transfers.awaitProgress
+          yield* nodes.whileRunning(transfers.awaitProgress)
           yield* nodes.end(victim, "SIGKILL")
-          yield* transfers.awaitProgress
-          nodes.start(victim)
+          yield* nodes.whileRunning(transfers.awaitProgress)
+          yield* nodes.start(victim)
           yield* nodes.untilReady(victim)
         }
         isDone = true
@@ -138,7 +139,11 @@ it.live(
       const clients = senders.map((send, name) => client(send, name, transfers, () => isDone))
       yield* Effect.all([kills, ...clients], { concurrency: "unbounded", discard: true })
 
-      yield* until(() => [...transfers.moved].every((id) => nodes.receipts.has(id)))
+      const hasAllReceipts = () => {
+        const { receipts } = nodes
+        return [...transfers.moved].every((id) => receipts.has(id))
+      }
+      yield* nodes.whileRunning(eventually("each transfer has a receipt", hasAllReceipts, { every: 50 }))
       // A successful read implies that the member has applied all earlier writes.
       for (const number of numbers) assert.strictEqual((yield* nodes.request(number, "GET", "/accounts/1")).status, 200)
       for (const number of numbers) assert.strictEqual(yield* nodes.end(number, "SIGTERM"), 0)

@@ -4,23 +4,18 @@ import { Effect, Schedule, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { HttpApiClient } from "effect/http-api"
 import { isComplete } from "../../../test/fixtures/completeRun.ts"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { Api } from "../src/Api.ts"
-import {
-  type Cluster,
-  cluster,
-  numbers,
-  program,
-  sqlOnlyProgram,
-  stalledProgram,
-  until,
-  upgradedProgram
-} from "./Cluster.ts"
+import { type Cluster, cluster, numbers, program, sqlOnlyProgram, stalledProgram, upgradedProgram } from "./Cluster.ts"
 
 const transferOn = (nodes: Cluster) => (number: number, id: string) =>
-  Effect.repeat(nodes.request(number, "PUT", `/transfers/${id}`, { from: 1, to: 2, amount: 10 }), {
+  nodes.whileRunning(Effect.repeat(nodes.request(number, "PUT", `/transfers/${id}`, { from: 1, to: 2, amount: 10 }), {
     schedule: Schedule.spaced(50),
     while: ({ status }) => status === 503 || status === 504
-  })
+  }))
+
+const awaitReceipts = (nodes: Cluster, count: number) =>
+  nodes.whileRunning(eventually(`${count} receipts are sent`, () => nodes.receipts.size === count, { every: 50 }))
 
 /** Watches the first account, whose balance is 60, and then stops the first node. */
 const checkLiveEndpoint = Effect.fnUntraced(function*(nodes: Cluster) {
@@ -50,22 +45,23 @@ if (isComplete) {
       Effect.gen(function*() {
         const nodes = yield* cluster
         const transfer = transferOn(nodes)
-        for (const number of numbers) nodes.start(number, sqlOnlyProgram())
+        for (const number of numbers) yield* nodes.start(number, sqlOnlyProgram())
         yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
 
         for (const number of numbers) {
           yield* nodes.end(number, "SIGTERM")
           // The cron job starts once the upgrade is finalized.
-          nodes.start(number, program, { RAFT_FEATURE_LEVEL: "2" })
+          yield* nodes.start(number, program, { RAFT_FEATURE_LEVEL: "2" })
           yield* nodes.untilReady(number)
           // The old version has already applied this transfer, so it changes nothing.
           yield* transfer(number, "old")
           const { body } = yield* transfer(number, `upgraded-${number}`)
           assert.deepStrictEqual(body, { id: 1, owner: "Ada", balance: 90 - 10 * number })
         }
-        yield* until(() => nodes.receipts.size === 3)
+        yield* awaitReceipts(nodes, 3)
         assert.sameMembers([...nodes.receipts], ["upgraded-1", "upgraded-2", "upgraded-3"])
-        yield* until(() => nodes.output.some((line) => line.includes("recorded the daily total")))
+        const hasTotal = () => nodes.output.some((line) => line.includes("recorded the daily total"))
+        yield* nodes.whileRunning(eventually("the cron job has run", hasTotal, { every: 50 }))
 
         yield* checkLiveEndpoint(nodes)
       })
@@ -75,15 +71,15 @@ if (isComplete) {
 it.live("sends the receipts that 0.5.0 left in its outbox and its queue, and serves the live endpoint", () =>
   Effect.gen(function*() {
     const [nodes, released] = [yield* cluster, stalledProgram()]
-    for (const number of numbers) nodes.start(number, released)
+    for (const number of numbers) yield* nodes.start(number, released)
     yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
     for (const number of numbers) {
       yield* nodes.end(number, "SIGTERM")
-      nodes.start(number, upgradedProgram)
+      yield* nodes.start(number, upgradedProgram)
       yield* nodes.untilReady(number)
     }
     assert.deepStrictEqual((yield* transferOn(nodes)(1, "new")).body, { id: 1, owner: "Ada", balance: 60 })
-    yield* until(() => nodes.receipts.size === 4)
+    yield* awaitReceipts(nodes, 4)
     assert.sameMembers([...nodes.receipts], ["queued", "old-1", "old-2", "new"])
     yield* checkLiveEndpoint(nodes)
   }))

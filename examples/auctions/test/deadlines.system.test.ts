@@ -21,12 +21,14 @@ it.live.skipIf(!Readme.hasTools)(
     Effect.gen(function*() {
       const readme = yield* Readme.make
       plantBug(readme)
-      yield* readme.start("start.ts")
+      const cluster = yield* readme.start("start.ts")
       const api = yield* Client.make([`http://${readme.address(8401)}`])
-      yield* readme.run("key-1")
+      yield* cluster.whileRunning(readme.run("key-1"))
       const cli = (words: string) => readme.type(`npx effect-raft ${words} --nodes 127.0.0.1:7401`)
       const awaitAlarms = (text: string) =>
-        Effect.repeat(cli("alarms"), { until: (output) => output.includes(text), schedule: Schedule.spaced(1000) })
+        cluster.whileRunning(
+          Effect.repeat(cli("alarms"), { until: (output) => output.includes(text), schedule: Schedule.spaced(1000) })
+        )
 
       const { id: seller } = yield* api.openAccount({ headers: Client.newKey(), payload: { name: "Cay" } })
       const list = Effect.fn(function*(title: string) {

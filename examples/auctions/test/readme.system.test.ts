@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Array, DateTime, Effect, Number, Option, Schedule, Schema } from "effect"
 import { FetchHttpClient, HttpClient, HttpClientResponse } from "effect/http"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import * as Client from "../src/http/Client.ts"
 import { Activity, AuctionEvent } from "../src/Model.ts"
 import { openingBalance } from "../src/service/Accounts.ts"
@@ -10,9 +11,6 @@ import * as Readme from "./Readme.ts"
 type Api = Effect.Success<ReturnType<typeof Client.make>>
 
 const decodeBatch = Schema.decodeSync(Schema.fromJsonString(Schema.toCodecJson(Schema.Array(AuctionEvent))))
-
-const poll = <A, E>(effect: Effect.Effect<A, E>, until: (value: A) => boolean) =>
-  Effect.repeat(effect, { until, schedule: Schedule.spaced(100) })
 
 /**
  * Creates an auction with a bid that closes soon. A busy machine may need a longer auction to place the bid in time.
@@ -28,9 +26,10 @@ const closingSoon = Effect.fn(function*(api: Api) {
     const bid = (amount: number) => api.placeBid({ headers: Client.newKey(), params, payload: { bidder, amount } })
     const winningBid = bid(1000)
     const reply = yield* winningBid
+    // The margin covers the precision of the cluster's date.
+    const isPast = DateTime.isPast(DateTime.add(closesAt, { milliseconds: 500 }))
     return {
-      // The margin covers the precision of the cluster's date.
-      awaitDate: poll(DateTime.isPast(DateTime.add(closesAt, { milliseconds: 500 })), (isPast) => isPast),
+      awaitDate: eventually("the closing date has passed", isPast, { every: 100 }),
       assertSold: Effect.gen(function*() {
         assert.strictEqual((yield* Effect.flip(bid(2000)))._tag, "AuctionClosed")
         assert.deepStrictEqual(yield* winningBid, reply)
@@ -111,13 +110,14 @@ it.live.skipIf(!Readme.hasTools)(
       const api = yield* Client.make([url(8401), url(8402), url(8403)])
       const first = yield* readme.start("start.ts")
       const load = yield* readme.start("load.ts")
-      yield* readme.run("key-1")
+      yield* first.whileRunning(readme.run("key-1"))
       const [reply = "", repeated] = (yield* readme.run("key-4")).split("\n")
       assert.strictEqual(repeated, reply)
       const reordered = `post 8402/listings/$lamp/bids key-4 '{ "amount": 2000, "bidder": "'$bob'" }'`
       assert.strictEqual(yield* readme.type(reordered), `${reply}\n`)
 
-      yield* poll(api.totals(), ({ fees }) => fees > 0)
+      const totals = Effect.orDie(api.totals())
+      yield* first.whileRunning(eventually("a listing is sold", totals, { until: ({ fees }) => fees > 0, every: 100 }))
       // The rehearsal reads the log of n1, which has the sale once n1 has answered a query.
       yield* readme.type("get 8401/totals")
       yield* rehearseFee(readme)
@@ -140,28 +140,33 @@ it.live.skipIf(!Readme.hasTools)(
       yield* duringFailover.assertSold
 
       const duringOutage = yield* closingSoon(api)
-      yield* first.kill("SIGKILL")
+      yield* first.stop("SIGKILL")
       yield* duringOutage.awaitDate
       const second = yield* readme.start("start.ts")
-      yield* duringOutage.assertSold
+      yield* second.whileRunning(duringOutage.assertSold)
 
-      const printed = load.output.stdout
-      yield* poll(Effect.sync(() => load.output.stdout), (now) => now !== printed || !load.isRunning())
-      assert.isTrue(load.isRunning(), load.output.stdout + load.output.stderr)
-      yield* load.kill("SIGINT")
-      yield* poll(api.listings({ query: { tag: "stamps" } }), ({ total }) => total === 0)
-      yield* poll(api.totals(), ({ undeliveredEvents }) => undeliveredEvents === 0)
-      const activities = activitiesIn(`${first.output.stdout}\n${second.output.stdout}`)
+      const printed = load.stdout()
+      const hasPrinted = eventually("the load prints again", () => load.stdout() !== printed, { every: 100 })
+      yield* second.whileRunning(load.whileRunning(hasPrinted))
+      assert.isTrue(load.isRunning(), load.output())
+      yield* load.stop("SIGINT")
+      const stamps = Effect.orDie(api.listings({ query: { tag: "stamps" } }))
+      yield* second.whileRunning(
+        eventually("the load's listings have closed", stamps, { until: ({ total }) => total === 0, every: 100 })
+      )
+      const isDelivered = Effect.map(totals, ({ undeliveredEvents }) => undeliveredEvents === 0)
+      yield* second.whileRunning(eventually("every event is delivered", isDelivered, { every: 100 }))
+      const activities = activitiesIn(`${first.stdout()}\n${second.stdout()}`)
       yield* audit(api, activities)
-      const accepted = load.output.stdout.match(/(?<=accepted bid )\S+/g) ?? assert.fail("the load placed no bid")
+      const accepted = load.stdout().match(/(?<=accepted bid )\S+/g) ?? assert.fail("the load placed no bid")
       assert.includeMembers<string>(activities.filter(Activity.guards.BidPlaced).map(({ bid }) => bid), accepted)
       const urls = [8401, 8402, 8403].map(url)
       yield* auditBidCounts(urls, activities.filter(Activity.guards.BidPlaced))
-      assert.strictEqual(yield* second.kill("SIGINT"), 0)
+      assert.strictEqual(yield* second.stop("SIGINT"), 0)
 
       yield* readme.run("effect-raft restore")
-      yield* readme.start("RAFT_CLUSTER")
-      assert.include(yield* readme.run("8403/listings/$lamp"), reply)
+      const restored = yield* readme.start("RAFT_CLUSTER")
+      assert.include(yield* restored.whileRunning(readme.run("8403/listings/$lamp")), reply)
       const { bids } = yield* api.totals()
       assert.isAtLeast(bids, bidsBeforeBackup)
       assert.isAtMost(bids, bidsAfterBackup)

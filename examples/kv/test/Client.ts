@@ -1,8 +1,9 @@
 /** A low-level HTTP test client that can also send malformed requests. */
-import { Data, Effect, Schedule } from "effect"
+import { Data, Effect } from "effect"
 import * as Http from "node:http"
 import { connect } from "node:net"
 import { setImmediate } from "node:timers/promises"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 
 export interface Response {
   readonly status: number
@@ -61,12 +62,9 @@ export const raw = (at: string, ...chunks: ReadonlyArray<string>) =>
     return Effect.sync(() => socket.destroy())
   })
 
-/** Repeats a request until its result satisfies `isEnough`. */
-export const until = <A, E>(attempt: Effect.Effect<A, E>, isEnough: (result: A) => boolean) =>
-  attempt.pipe(
-    Effect.filterOrFail(isEnough, (result) => new ClientError({ cause: result })),
-    Effect.retry({ schedule: Schedule.spaced("20 millis").pipe(Schedule.upTo({ duration: "1 minute" })) })
-  )
+/** Waits until a node reports that it is healthy. */
+export const untilHealthy = (at: string) =>
+  eventually(`${at} is healthy`, request(at, "GET", "/health"), { until: ({ status }) => status === 200 })
 
 /** Reads a node's event stream until `isEnough`. */
 export const events = (at: string, isEnough: (text: string) => boolean, path = "/events") =>

@@ -4,7 +4,7 @@ import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { Storage } from "effect-raft/Storage"
 import * as Node from "../src/Node.ts"
-import { request, until } from "./Client.ts"
+import { untilHealthy } from "./Client.ts"
 
 export interface Options {
   /** Nodes that are not initial members, and wait to be added. */
@@ -49,6 +49,6 @@ export const start = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, opt
 export const startOne = Effect.fnUntraced(function*(options: Options = {}) {
   const { nodes: [node] } = yield* start(["n1"], options)
   if (node === undefined) return yield* Effect.die("no node was started")
-  yield* until(request(node.http, "GET", "/health"), ({ status }) => status === 200)
+  yield* untilHealthy(node.http)
   return node
 })

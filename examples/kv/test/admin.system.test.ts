@@ -1,8 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { MembershipError, TransferError } from "effect-raft/RaftError"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import * as Reply from "../src/Reply.ts"
-import { request, requestJson, until } from "./Client.ts"
+import { request, requestJson } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
 interface Status {
@@ -28,7 +29,9 @@ const start = Effect.gen(function*() {
   const [one, two, third] = nodes
   if (one === undefined || two === undefined || third === undefined) return yield* Effect.die("three nodes are needed")
   const both = Effect.forEach([one, two], ({ http }) => statusOf(http))
-  const [found] = yield* until(both, ([a, b]) => typeof a?.leader === "string" && a.leader === b?.leader)
+  const [found] = yield* eventually("both nodes agree on a leader", both, {
+    until: ([a, b]) => typeof a?.leader === "string" && a.leader === b?.leader
+  })
   const [leader, follower] = found?.leader === "n1" ? [one, two] : [two, one]
   yield* requestJson(leader.http, "PUT", "/kv/a", "1")
   return { leader, follower, third }
@@ -49,13 +52,23 @@ describe.concurrent("members", () => {
       const added = indexOf(yield* requestJson(leader.http, "POST", "/admin/members", n3("learner")))
       assert.strictEqual(yield* membersOf(leader.http), "n1 n2 n3?")
       assert.deepInclude((yield* statusOf(leader.http)).members, { id: "n3", address: "host:3", role: "learner" })
-      yield* until(requestJson(third.http, "GET", "/kv/a?consistency=stale"), ([status]) => status === 200)
+      yield* eventually("the learner has the key", requestJson(third.http, "GET", "/kv/a?consistency=stale"), {
+        until: ([status]) => status === 200
+      })
       const promoted = indexOf(yield* requestJson(leader.http, "POST", "/admin/members/n3/promote"))
-      yield* until(membersOf(third.http), (members) => members === "n1 n2 n3")
+      yield* eventually("n3 has applied its promotion", membersOf(third.http), {
+        until: (members) => members === "n1 n2 n3"
+      })
       // On a busy machine, the leader rejects the removal until the other voter has responded again.
       const remove = requestJson(leader.http, "DELETE", "/admin/members/n3")
-      const removed = indexOf(yield* until(remove, ([, body]) => !JSON.stringify(body).includes("Without a response")))
-      yield* until(membersOf(third.http), (members) => members === "n1 n2")
+      const removed = indexOf(
+        yield* eventually("the leader no longer waits for the other voter", remove, {
+          until: ([, body]) => !JSON.stringify(body).includes("Without a response")
+        })
+      )
+      yield* eventually("n3 has applied its removal", membersOf(third.http), {
+        until: (members) => members === "n1 n2"
+      })
 
       assert.isTrue(added < promoted && promoted < removed, `${added} ${promoted} ${removed}`)
     }))
@@ -64,7 +77,7 @@ describe.concurrent("members", () => {
     Effect.gen(function*() {
       const { leader, third } = yield* start
       indexOf(yield* requestJson(leader.http, "POST", "/admin/members", n3("voter")))
-      yield* until(membersOf(third.http), (members) => members === "n1 n2 n3")
+      yield* eventually("n3 is a member again", membersOf(third.http), { until: (members) => members === "n1 n2 n3" })
 
       const name = "a/b ü%"
       const body = JSON.stringify({ id: name, address: "host:4", role: "learner" })
@@ -105,7 +118,9 @@ describe.concurrent("members", () => {
       const { leader } = yield* start
       const index = indexOf(yield* requestJson(leader.http, "POST", "/admin/members?expected=0", n3("learner")))
       // The leader records the new member's disk ID in an entry, which does not count as a membership change.
-      const status = yield* until(statusOf(leader.http), ({ last }) => last > index)
+      const status = yield* eventually("the new member's disk ID is recorded", statusOf(leader.http), {
+        until: ({ last }) => last > index
+      })
 
       assert.strictEqual(status.membershipIndex, index)
       const stale = yield* requestJson(leader.http, "DELETE", "/admin/members/n3?expected=0")

@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Metric } from "effect"
 import { Failed, StorageError } from "effect-raft/Storage"
-import { disconnect, events, raw, request, requestJson, until } from "./Client.ts"
+import { eventually } from "../../../test/fixtures/eventually.ts"
+import { disconnect, events, raw, request, requestJson } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
 const mebibyte = 1024 * 1024
@@ -158,9 +159,12 @@ describe("a long poll", () => {
     Effect.gen(function*() {
       const { http } = yield* start
       const many = Effect.forEach(Array.from({ length: 101 }), () => read(http, 60_000), { concurrency: "unbounded" })
-      const rejected = Effect.repeat(read(http, 1), { until: ({ status }) => status === 503 })
+      const rejected = eventually("a watcher is rejected", Effect.orDie(read(http, 1)), {
+        until: ({ status }) => status === 503,
+        every: 0
+      })
       yield* Effect.raceFirst(rejected, Effect.andThen(many, Effect.never))
-      yield* until(read(http, 1), ({ status }) => status === 404)
+      yield* eventually("a watcher's slot is free", read(http, 1), { until: ({ status }) => status === 404 })
     }))
 })
 
@@ -542,6 +546,8 @@ describe("a node whose disk fails", () => {
       assert.strictEqual((yield* stopped).reason, "Storage")
       assert.deepStrictEqual(yield* requestJson(http, "GET", "/kv/a?consistency=stale"), [500, { _tag: "Fatal" }])
       assert.strictEqual((yield* request(http, "GET", "/health")).status, 503)
-      yield* until(requestJson(http, "GET", "/status"), ([status]) => status === 200)
+      yield* eventually("the node reports its status", requestJson(http, "GET", "/status"), {
+        until: ([status]) => status === 200
+      })
     }))
 })

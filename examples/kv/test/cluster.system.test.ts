@@ -1,8 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { Busy } from "effect-raft/RaftError"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import * as Reply from "../src/Reply.ts"
-import { events, request, requestJson, until } from "./Client.ts"
+import { events, request, requestJson, untilHealthy } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
 interface Status {
@@ -17,10 +18,10 @@ const statusOf = (http: string) => Effect.map(request(http, "GET", "/status"), (
 const start = Effect.fnUntraced(function*(options?: Cluster.Options) {
   const { network, nodes } = yield* Cluster.start(["n1", "n2", "n3"], options)
   const all = Effect.forEach(nodes, ({ http }) => statusOf(http))
-  const statuses = yield* until(
-    all,
-    ([first, ...others]) => typeof first?.leader === "string" && others.every(({ leader }) => leader === first.leader)
-  )
+  const statuses = yield* eventually("all nodes agree on a leader", all, {
+    until: ([first, ...others]) =>
+      typeof first?.leader === "string" && others.every(({ leader }) => leader === first.leader)
+  })
   const leader = nodes.find(({ id }) => id === statuses[0]?.leader)
   const followers = nodes.filter((node) => node !== leader)
   if (leader === undefined) return yield* Effect.die("there is no leader")
@@ -70,7 +71,9 @@ describe.concurrent("three nodes", () => {
         (yield* request(leader.http, "PUT", "/kv/a", { body: "1" })).text
       )
       for (const { http } of [leader, ...followers]) {
-        yield* until(requestJson(http, "GET", "/kv/a?consistency=stale"), ([status]) => status === 200)
+        yield* eventually(`${http} has the key`, requestJson(http, "GET", "/kv/a?consistency=stale"), {
+          until: ([status]) => status === 200
+        })
         assert.deepStrictEqual(yield* requestJson(http, "GET", "/kv/a?consistency=stale"), [200, { value: "1", index }])
         assert.deepStrictEqual(
           yield* requestJson(http, "GET", "/kv?consistency=stale"),
@@ -102,11 +105,11 @@ describe.concurrent("three nodes", () => {
       if (follower === undefined) return yield* Effect.die("there is no follower")
       yield* request(leader.http, "PUT", "/kv/a", { body: "1" })
       const stale = (maxAge: number) => requestJson(follower.http, "GET", `/kv/a?consistency=stale&max-age=${maxAge}`)
-      yield* until(stale(400), ([status]) => status === 200)
+      yield* eventually("the follower is up to date", stale(400), { until: ([status]) => status === 200 })
 
       yield* network.isolate(follower.id)
 
-      yield* until(stale(400), ([status]) => status === 421)
+      yield* eventually("the follower is too stale", stale(400), { until: ([status]) => status === 421 })
       assert.strictEqual((yield* stale(600_000))[0], 200)
     }))
 
@@ -125,7 +128,9 @@ describe.concurrent("three nodes", () => {
       const { leader, network } = yield* start(quickElections)
       yield* network.isolate(leader.id)
       const first = yield* Effect.forkChild(requestJson(leader.http, "PUT", "/kv/a", "1"), { startImmediately: true })
-      yield* until(request(leader.http, "GET", "/health"), ({ status }) => status === 503)
+      yield* eventually("the leader is unhealthy", request(leader.http, "GET", "/health"), {
+        until: ({ status }) => status === 503
+      })
 
       const later = yield* Effect.forEach(
         requests,
@@ -137,7 +142,7 @@ describe.concurrent("three nodes", () => {
       for (const response of later) assert.deepStrictEqual(response, [421, { _tag: "NotLeader", leader: null }])
       assert.strictEqual((yield* statusOf(leader.http)).leader, null)
       yield* network.heal
-      yield* until(request(leader.http, "GET", "/health"), ({ status }) => status === 200)
+      yield* untilHealthy(leader.http)
     }))
 
   it.live("a node that stops disconnects its watchers and closes its port", () =>

@@ -1,28 +1,28 @@
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { browser, visit } from "./Browser.ts"
-import { request, requestJson, until } from "./Client.ts"
+import { request, requestJson, untilHealthy } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 import * as Program from "./Program.ts"
 
 /** Runs `start`, and returns the addresses of the dashboard and the nodes. */
 const start = Effect.gen(function*() {
-  const directory = yield* Program.temporaryDirectory
+  const directory = yield* temporaryDirectory
   const [port = 0] = yield* freePorts(7)
   const ports = ["--raft-port", String(port), "--http-port", String(port + 4)]
   const program = yield* Program.run("start", "--data", directory, ...ports)
-  yield* Effect.addFinalizer(() => {
-    program.process.kill("SIGINT")
-    return program.ended
-  })
-  yield* until(Effect.sync(program.stdout), (text) => text.includes("Ctrl-C"))
+  yield* Effect.addFinalizer(() => program.stop("SIGINT"))
+  yield* program.awaitOutput("Ctrl-C")
   const nodes = [4, 5, 6].map((i) => `127.0.0.1:${port + i}`)
-  return { page: `127.0.0.1:${port + 3}`, nodes }
+  return { page: `127.0.0.1:${port + 3}`, nodes, program }
 })
 
 const leaderOf = (nodes: ReadonlyArray<string>) =>
-  until(
+  eventually(
+    "exactly one node leads",
     Effect.forEach(
       nodes,
       (http) =>
@@ -31,7 +31,7 @@ const leaderOf = (nodes: ReadonlyArray<string>) =>
           () => "gone"
         )
     ),
-    (roles) => roles.filter((role) => role === "leader").length === 1
+    { until: (roles) => roles.filter((role) => role === "leader").length === 1 }
   ).pipe(Effect.map((roles) => `n${roles.indexOf("leader") + 1}`))
 
 const act = (page: string, path: string, headers = {}) =>
@@ -65,24 +65,24 @@ layer(Layer.effect(Demo, start), { excludeTestServices: true })("the demo", (it)
 
       const first = yield* leaderOf(nodes)
       assert.strictEqual(yield* act(page, `nodes/${first}/kill`), 200)
-      yield* until(write("killed"), (status) => status === 200)
+      yield* eventually("a write succeeds after the kill", write("killed"), { until: (status) => status === 200 })
       yield* act(page, `nodes/${first}/restart`)
       const second = yield* leaderOf(nodes)
       assert.notStrictEqual(second, first)
-      yield* until(request(nodes[Number(first.slice(1)) - 1] ?? "", "GET", "/health"), ({ status }) => status === 200)
+      yield* untilHealthy(nodes[Number(first.slice(1)) - 1] ?? "")
 
       yield* act(page, `nodes/${second}/cut`)
       const others = nodes.filter((_, i) => `n${i + 1}` !== second)
-      yield* until(leaderOf(others), (leader) => leader !== "")
-      yield* until(write("cut"), (status) => status === 200)
+      yield* leaderOf(others)
+      yield* eventually("a write succeeds in the partition", write("cut"), { until: (status) => status === 200 })
       yield* act(page, `nodes/${second}/mend`)
       const third = yield* leaderOf(nodes)
 
       yield* act(page, `nodes/${third}/pause`)
-      yield* until(read, (value) => value === "cut")
+      yield* eventually("a read succeeds during the pause", read, { until: (value) => value === "cut" })
       yield* act(page, `nodes/${third}/resume`)
-      yield* until(request(nodes[Number(third.slice(1)) - 1] ?? "", "GET", "/health"), ({ status }) => status === 200)
-    }))
+      yield* untilHealthy(nodes[Number(third.slice(1)) - 1] ?? "")
+    }).pipe((test) => Demo.use(({ program }) => program.whileRunning(test))))
 })
 
 describe.runIf(browser !== undefined)("the dashboard in a browser", () => {

@@ -4,10 +4,10 @@ import { Journal } from "effect-raft/engine"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import * as Flags from "../src/Flags.ts"
 import * as Serve from "../src/Serve.ts"
-import { request, requestJson, until } from "./Client.ts"
-import * as Program from "./Program.ts"
+import { requestJson, untilHealthy } from "./Client.ts"
 
 /** Runs a node with a journal, and writes a key. */
 const run = (directory: string, journal: string) =>
@@ -18,14 +18,14 @@ const run = (directory: string, journal: string) =>
     const command = Result.getOrThrow(Flags.parse(["serve", "--id", "n1", ...addresses, "--journal", journal]))
     if (command._tag !== "Serve") return yield* Effect.die("expected the serve command")
     const node = yield* Effect.forkChild(Serve.serve(command))
-    yield* Effect.raceFirst(until(request(http, "GET", "/health"), ({ status }) => status === 200), Fiber.join(node))
+    yield* Effect.raceFirst(untilHealthy(http), Fiber.join(node))
     yield* requestJson(http, "PUT", "/kv/secret-key", "secret-value")
     yield* Fiber.interrupt(node)
   })
 
 it.live("--journal writes a replayable journal that contains no keys or values", () =>
   Effect.gen(function*() {
-    const directory = yield* Program.temporaryDirectory
+    const directory = yield* temporaryDirectory
     const path = join(directory, "n1.journal")
     yield* run(directory, path)
 
@@ -40,7 +40,7 @@ it.live("--journal writes a replayable journal that contains no keys or values",
 
 it.live("a node whose journal cannot be opened fails to start, with an error message", () =>
   Effect.gen(function*() {
-    const directory = yield* Program.temporaryDirectory
+    const directory = yield* temporaryDirectory
     const { code, line } = yield* Effect.flip(Effect.catchTag(run(directory, directory), "ClientError", Effect.die))
     assert.strictEqual(code, 2)
     assert.match(line, /^--journal: .*EISDIR/)

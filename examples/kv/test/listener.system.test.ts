@@ -1,10 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { connect, type Socket } from "node:net"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { BodyReader, type Exchange } from "../src/BodyReader.ts"
 import * as Listener from "../src/Listener.ts"
 import * as Reply from "../src/Reply.ts"
-import { raw, request, until } from "./Client.ts"
+import { raw, request } from "./Client.ts"
 
 const mebibyte = 1024 * 1024
 
@@ -55,7 +56,7 @@ describe("an upload", () => {
   const partial = `${head("PUT", `Content-Length: ${mebibyte}\r\n`)}${"x".repeat(mebibyte - 1000)}`
 
   const untilResponses = (ends: ReadonlyArray<string>, count: number) =>
-    until(Effect.sync(() => ends.length), (length) => length >= count)
+    eventually(`${count} responses have ended`, () => ends.length >= count)
 
   for (
     const [name, bytes] of [
@@ -108,7 +109,7 @@ describe("a response that the client does not read", () => {
       for (const path of ["large", "stream"]) {
         const { socket } = yield* open(at, `GET /${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`)
         socket.pause()
-        yield* until(Effect.sync(() => ends), (all) => all.includes(path))
+        yield* eventually(`the response to ${path} has ended`, () => ends.includes(path))
       }
     }))
 })

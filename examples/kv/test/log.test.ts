@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Logger } from "effect"
+import { Effect } from "effect"
+import * as Logs from "../../../test/fixtures/Logs.ts"
 import { Alerts } from "../src/Alerts.ts"
 import type { Sample } from "../src/page/Sample.ts"
 
@@ -23,7 +24,7 @@ const logged = Effect.fnUntraced(function*(states: ReadonlyArray<Partial<Sample>
   const alerts = new Alerts("n1", Effect.succeed(["n2 does not respond"]))
   const samples = states.map((state, i): Sample => ({ ...leads, ...state, at: 1000 * i }))
   yield* Effect.forEach(samples, (sample, i) => alerts.check(samples[i - 1], sample)).pipe(
-    Effect.provide(Logger.layer([Logger.make<unknown, void>(({ message }) => void lines.push(`${message}`))]))
+    Effect.provide(Logs.into(lines))
   )
   return lines
 })

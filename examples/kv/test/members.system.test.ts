@@ -1,8 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { join } from "node:path"
+import type { Child } from "../../../test/fixtures/Child.ts"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
-import { request, requestJson, until } from "./Client.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
+import { request, requestJson } from "./Client.ts"
 import * as Program from "./Program.ts"
 
 interface NodeAddress {
@@ -19,7 +22,7 @@ interface Status {
 
 /** An ID, two ports and a directory for each of four nodes. */
 const layout = Effect.gen(function*() {
-  const directory = yield* Program.temporaryDirectory
+  const directory = yield* temporaryDirectory
   const ports = yield* freePorts(8)
   const nodeAt = (i: number): NodeAddress => ({
     id: `n${i + 1}`,
@@ -35,11 +38,10 @@ const statusOf = ({ http }: NodeAddress) =>
 /** Waits until all nodes agree on a leader. */
 const leaderOf = (nodes: ReadonlyArray<NodeAddress>) =>
   Effect.map(
-    until(
-      Effect.forEach(nodes, statusOf),
-      ([first, ...others]) =>
+    eventually("all nodes agree on a leader", Effect.forEach(nodes, statusOf), {
+      until: ([first, ...others]) =>
         nodes.some(({ id }) => id === first?.leader) && others.every(({ leader }) => leader === first?.leader)
-    ),
+    }),
     ([first]) => nodes.find(({ id }) => id === first?.leader) ?? assert.fail("there is no leader")
   )
 
@@ -65,34 +67,43 @@ describe("processes", () => {
       Effect.gen(function*() {
         const { directory, initialMembers, joiner } = yield* layout
         const cluster = initialMembers.map(({ id, raft }) => `${id}=${raft}`).join()
+        const running = new Set<Child>()
+        const whileRunning = <A>(wait: Effect.Effect<A>) =>
+          [...running].reduce((inner, program) => program.whileRunning(inner), wait)
         const run = ({ http, id }: NodeAddress, ...flags: ReadonlyArray<string>) =>
-          Program.run("serve", "--id", id, "--data", join(directory, id), "--http", http, ...flags)
+          Program.run("serve", "--id", id, "--data", join(directory, id), "--http", http, ...flags).pipe(
+            Effect.tap((program) => Effect.sync(() => running.add(program)))
+          )
         const programs = yield* Effect.forEach(initialMembers, (node) => run(node, "--cluster", cluster))
-        const first = yield* leaderOf(initialMembers)
+        const first = yield* whileRunning(leaderOf(initialMembers))
         const acknowledged: Array<string> = []
         const writer = yield* Effect.forkChild(write([...initialMembers, joiner], acknowledged))
         const more = Effect.suspend(() => {
           const goal = acknowledged.length + 20
-          return until(Effect.sync(() => acknowledged.length), (count) => count >= goal)
+          return whileRunning(eventually("20 more writes are acknowledged", () => acknowledged.length >= goal))
         })
         yield* more
 
         // Add a node.
         const joining = ["--join", "--cluster", `${joiner.id}=${joiner.raft}`]
         const fourth = yield* run(joiner, ...joining)
-        yield* until(Effect.sync(fourth.stdout), (text) => text.includes("serves"))
+        yield* fourth.awaitOutput("serves")
         const body = JSON.stringify({ id: joiner.id, address: joiner.raft, role: "voter" })
         assert.strictEqual((yield* requestJson(first.http, "POST", "/admin/members", body))[0], 200)
-        yield* until(membersOf(joiner), (members) => members === "n1 n2 n3 n4")
+        yield* whileRunning(
+          eventually("n4 has applied its addition", membersOf(joiner), {
+            until: (members) => members === "n1 n2 n3 n4"
+          })
+        )
 
         // Remove the leader.
         assert.strictEqual((yield* requestJson(first.http, "DELETE", `/admin/members/${first.id}`))[0], 200)
         const rest = [...initialMembers.filter((node) => node !== first), joiner]
-        const second = yield* leaderOf(rest)
+        const second = yield* whileRunning(leaderOf(rest))
         assert.strictEqual((yield* statusOf(first)).role, "follower")
         const removed = programs[initialMembers.indexOf(first)] ?? fourth
-        removed.process.kill("SIGTERM")
-        assert.strictEqual(yield* removed.ended, 0)
+        running.delete(removed)
+        assert.strictEqual(yield* removed.stop("SIGTERM"), 0)
         yield* more
 
         // Transfer leadership.
@@ -104,10 +115,15 @@ describe("processes", () => {
 
         // Restart all nodes with their original flags.
         for (const program of [fourth, ...programs]) program.process.kill("SIGKILL")
-        yield* Effect.forEach([fourth, ...programs], ({ ended }) => ended)
+        yield* Effect.forEach([fourth, ...programs], ({ exited }) => exited)
+        running.clear()
         for (const node of rest) yield* node === joiner ? run(node, ...joining) : run(node, "--cluster", cluster)
-        const last = yield* leaderOf(rest)
-        const [, listed] = yield* until(requestJson(last.http, "GET", "/kv?prefix=key-"), ([status]) => status === 200)
+        const last = yield* whileRunning(leaderOf(rest))
+        const [, listed] = yield* whileRunning(
+          eventually("the leader lists the keys", requestJson(last.http, "GET", "/kv?prefix=key-"), {
+            until: ([status]) => status === 200
+          })
+        )
         const { entries }: { readonly entries: Readonly<Record<string, string>> } = Object(listed)
         assert.deepStrictEqual(acknowledged.filter((key) => entries[key] !== key.slice(4)), [])
         assert.strictEqual(yield* membersOf(last), rest.map(({ id }) => id).sort().join(" "))

@@ -5,10 +5,11 @@ import { connect, type Socket } from "node:net"
 import { join } from "node:path"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { withoutBusyWarnings } from "../../../test/fixtures/printed.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import * as Capacity from "../src/Capacity.ts"
 import * as Flags from "../src/Flags.ts"
 import * as Serve from "../src/Serve.ts"
-import { request, requestJson, until } from "./Client.ts"
+import { request, requestJson, untilHealthy } from "./Client.ts"
 import * as Program from "./Program.ts"
 
 const three = "n1=127.0.0.1:7101,n2=127.0.0.1:7102,n3=127.0.0.1:7103"
@@ -25,7 +26,7 @@ const serve = (changes: Readonly<Record<string, string | undefined>>): ReadonlyA
 const usageErrorOf = (...args: ReadonlyArray<string>) =>
   Effect.scoped(Effect.gen(function*() {
     const program = yield* Program.run(...args)
-    const code = yield* program.ended
+    const code = yield* program.exited
     assert.deepStrictEqual([code, program.stdout()], [2, ""], program.stderr())
     assert.match(program.stderr(), /^[^\n]+\n$/)
     return program.stderr()
@@ -139,15 +140,13 @@ describe("the command line", () => {
 
 /** The settings for a single node on free ports. */
 const alone = Effect.gen(function*() {
-  const directory = yield* Program.temporaryDirectory
+  const directory = yield* temporaryDirectory
   const [raft = 0, http = 0] = yield* freePorts(2)
   return {
     http: `127.0.0.1:${http}`,
     flags: { "--data": join(directory, "n1"), "--http": `127.0.0.1:${http}`, "--cluster": `n1=127.0.0.1:${raft}` }
   }
 })
-
-const untilHealthy = (http: string) => until(request(http, "GET", "/health"), ({ status }) => status === 200)
 
 /** The error with which a node fails to start. Runs in this process, because spawning one is slow. */
 const startupErrorOf = (changes: Readonly<Record<string, string>>) =>
@@ -164,26 +163,24 @@ describe("a node process", () => {
     Effect.gen(function*() {
       const { flags, http } = yield* alone
       const first = yield* Program.run(...serve(flags))
-      yield* untilHealthy(http)
+      yield* first.whileRunning(untilHealthy(http))
       yield* requestJson(http, "PUT", "/kv/a", "1")
       const before = yield* requestJson(http, "GET", "/kv/a")
-      first.process.kill("SIGKILL")
-      yield* first.ended
+      yield* first.stop("SIGKILL")
 
       const second = yield* Program.run(...serve(flags))
-      yield* untilHealthy(http)
+      yield* second.whileRunning(untilHealthy(http))
 
       assert.strictEqual(before[0], 200)
       assert.deepStrictEqual(yield* requestJson(http, "GET", "/kv/a"), before)
-      second.process.kill("SIGTERM")
-      assert.deepStrictEqual([yield* second.ended, withoutBusyWarnings(second.stderr())], [0, ""])
+      assert.deepStrictEqual([yield* second.stop("SIGTERM"), withoutBusyWarnings(second.stderr())], [0, ""])
     }))
 
   it.live("finishes in-flight requests at shutdown, without reporting a disk failure to clients", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone
       const node = yield* Program.run(...serve(flags))
-      yield* untilHealthy(http)
+      yield* node.whileRunning(untilHealthy(http))
       let written = 0
       const client = (name: number) =>
         Effect.gen(function*() {
@@ -199,7 +196,7 @@ describe("a node process", () => {
 
       const statuses = yield* Effect.forEach([1, 2, 3, 4], client, { concurrency: "unbounded" })
 
-      assert.deepStrictEqual([yield* node.ended, withoutBusyWarnings(node.stderr())], [0, ""])
+      assert.deepStrictEqual([yield* node.exited, withoutBusyWarnings(node.stderr())], [0, ""])
       assert.notInclude(statuses.flat(), 500)
     }))
 
@@ -216,8 +213,8 @@ describe("a node process", () => {
   it.live("does not start on a directory that another process is using", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone
-      yield* Program.run(...serve(flags))
-      yield* untilHealthy(http)
+      const node = yield* Program.run(...serve(flags))
+      yield* node.whileRunning(untilHealthy(http))
       const { flags: { "--cluster": cluster, "--http": elsewhere } } = yield* alone
 
       const line = yield* usageErrorOf(...serve({ ...flags, "--http": elsewhere, "--cluster": cluster }))
@@ -241,8 +238,8 @@ describe("connections beyond the file descriptor limit", () => {
   it.live("are rejected, and the node keeps running", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone
-      yield* Program.runWithFiles(128, ...serve(flags))
-      yield* untilHealthy(http)
+      const node = yield* Program.runWithFiles(128, ...serve(flags))
+      yield* node.whileRunning(untilHealthy(http))
       const [first] = yield* Effect.forEach(Array.from({ length: 200 }), () => idle(http))
 
       const snapshot = `POST /admin/snapshot HTTP/1.1\r\nHost: ${http}\r\nContent-Length: 0\r\n\r\n`
@@ -277,7 +274,7 @@ describe("a misconfigured node", () => {
     Effect.gen(function*() {
       for (const format of ["json", `"json"`]) {
         const program = yield* Program.runWith(`LOG_FORMAT=${format}`, "serve")
-        assert.strictEqual(yield* program.ended, 2)
+        assert.strictEqual(yield* program.exited, 2)
         for (const line of program.stderr().trim().split("\n")) assert.isString(JSON.parse(line).message)
       }
     }))
@@ -285,7 +282,7 @@ describe("a misconfigured node", () => {
   it.live("reports an invalid secret file", () =>
     Effect.gen(function*() {
       const { flags } = yield* alone
-      const file = join(yield* Program.temporaryDirectory, "secret")
+      const file = join(yield* temporaryDirectory, "secret")
 
       assert.include(yield* startupErrorOf({ ...flags, "--secret-file": file }), "no such file")
       writeFileSync(file, "\r\n")
@@ -303,7 +300,7 @@ describe("a misconfigured node", () => {
         const cluster = `n1=127.0.0.1:${yield* Program.takePort}`
         const program = yield* Program.runWith(`${name}=nowhere`, ...serve({ ...flags, "--cluster": cluster }))
 
-        assert.strictEqual(yield* program.ended, 2)
+        assert.strictEqual(yield* program.exited, 2)
         assert.include(program.stderr(), `${name} is "nowhere"`)
       })
   )
@@ -328,14 +325,13 @@ describe("a misconfigured node", () => {
       const { flags, http } = yield* alone
       const [raft = 0] = yield* freePorts(1)
       const first = yield* Program.run(...serve(flags))
-      yield* untilHealthy(http)
+      yield* first.whileRunning(untilHealthy(http))
       yield* requestJson(http, "PUT", "/kv/a", "1")
-      first.process.kill("SIGTERM")
-      yield* first.ended
+      yield* first.stop("SIGTERM")
 
       const members = `${flags["--cluster"]},n2=127.0.0.1:${raft}`
       const second = yield* Program.run(...serve({ ...flags, "--cluster": members }))
-      yield* untilHealthy(http)
+      yield* second.whileRunning(untilHealthy(http))
 
       assert.strictEqual((yield* requestJson(http, "GET", "/kv/a"))[0], 200)
       assert.match(second.stderr(), /WARN.*bootstrap has no effect.*n2 at 127/)
@@ -345,11 +341,11 @@ describe("a misconfigured node", () => {
 describe("start", () => {
   it.live("runs three nodes, prints commands that work, and leaves no process running", () =>
     Effect.gen(function*() {
-      const directory = yield* Program.temporaryDirectory
+      const directory = yield* temporaryDirectory
       const [port = 0] = yield* freePorts(6)
       const args = ["start", "--data", directory, "--raft-port", String(port), "--http-port", String(port + 3)]
       const program = yield* Program.runSources(...args)
-      yield* until(Effect.sync(program.stdout), (text) => text.includes("Ctrl-C"))
+      yield* program.awaitOutput("Ctrl-C")
       const [url = ""] = /http:\/\/\S+\/kv\/greeting/.exec(program.stdout()) ?? []
       const { host, pathname } = new URL(url)
 
@@ -359,8 +355,7 @@ describe("start", () => {
       assert.strictEqual((yield* request(page, "GET", "/")).status, 200)
       assert.strictEqual((yield* usageErrorOf(...args)).split("\n").length, 2)
 
-      program.process.kill("SIGINT")
-      assert.deepStrictEqual([yield* program.ended, withoutBusyWarnings(program.stderr())], [0, ""])
+      assert.deepStrictEqual([yield* program.stop("SIGINT"), withoutBusyWarnings(program.stderr())], [0, ""])
       for (const i of [3, 4, 5]) {
         const response = yield* Effect.exit(request(`127.0.0.1:${port + i}`, "GET", "/health"))
         assert.strictEqual(response._tag, "Failure")

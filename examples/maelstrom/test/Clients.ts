@@ -10,6 +10,7 @@ import * as Models from "@effect-raft/testing/Models"
 import type { Operation } from "@effect-raft/testing/Operation"
 import { assert } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { type Definite, type Indefinite, type Maelstrom } from "./Maelstrom.ts"
 
 /** Keys and values as JSON strings. A missing key reads as the empty string, which is not valid JSON. */
@@ -119,7 +120,7 @@ export const checkLinearizable = Effect.fnUntraced(
   ) {
     const history = yield* History.make<Action, Result>()
     const clients = new Clients(maelstrom, history)
-    yield* settled(maelstrom)
+    yield* maelstrom.whileRunning(eventually("a node leads", () => maelstrom.leader.id !== ""))
     const counts = Effect.map(
       history.operations,
       (all) => (wanted: string) => all.filter(({ outcome }) => describeOutcome(outcome) === wanted).length
@@ -146,10 +147,6 @@ export const checkLinearizable = Effect.fnUntraced(
     return Map.groupBy(operations, ({ outcome }) => describeOutcome(outcome))
   }
 )
-
-/** Waits for a leader. */
-const settled = (maelstrom: Maelstrom) =>
-  Effect.sleep(20).pipe(Effect.repeat({ until: () => maelstrom.leader.id !== "", times: 500 }))
 
 /** Retries until the action succeeds, which must be soon once the faults have ended. */
 const retryUntilServed = (clients: Clients, node: string, action: Action) =>

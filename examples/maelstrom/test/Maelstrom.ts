@@ -5,8 +5,8 @@
  * client with unknown fields. Messages between nodes are lost, delayed and duplicated by a seeded generator. As in
  * Maelstrom, client messages are not.
  */
-import { Data, Effect, Option, type Scope } from "effect"
-import { type ChildProcess, spawn } from "node:child_process"
+import { Data, Effect, Option, Scope } from "effect"
+import * as Child from "../../../test/fixtures/Child.ts"
 import { programOf } from "../../../test/fixtures/programs.ts"
 import { SeededRandom } from "../../../test/fixtures/SeededRandom.ts"
 import { Lines } from "../src/Lines.ts"
@@ -59,14 +59,16 @@ export class Maelstrom {
   leader = { id: "", term: 0 }
   readonly #cuts = new Set<string>()
   readonly #args: ReadonlyArray<string>
-  readonly #children = new Map<string, ChildProcess>()
+  readonly #scope: Scope.Scope
+  readonly #children = new Map<string, Child.Child>()
   readonly #waiting = new Map<string, Answered>()
   #lastId = 0
 
-  private constructor(seed: number, ids: ReadonlyArray<string>, args: ReadonlyArray<string>) {
+  private constructor(seed: number, ids: ReadonlyArray<string>, args: ReadonlyArray<string>, scope: Scope.Scope) {
     this.random = new SeededRandom(seed)
     this.ids = ids
     this.#args = args
+    this.#scope = scope
   }
 
   /** Creates an empty network. Its nodes are stopped when the scope closes. */
@@ -75,28 +77,26 @@ export class Maelstrom {
     readonly ids: ReadonlyArray<string>
     readonly args?: ReadonlyArray<string>
   }): Effect.Effect<Maelstrom, never, Scope.Scope> {
-    return Effect.acquireRelease(
-      Effect.sync(() => new Maelstrom(options.seed, options.ids, options.args ?? [])),
-      (maelstrom) => Effect.forEach(maelstrom.ids, (id) => maelstrom.kill(id), { discard: true })
-    )
+    return Effect.map(Effect.scope, (scope) => new Maelstrom(options.seed, options.ids, options.args ?? [], scope))
   }
 
   /** Starts a node without sending `init`. */
-  launch(id: string): Effect.Effect<void> {
-    return Effect.sync(() => {
-      const child = spawn(process.execPath, [program, ...this.#args], { stdio: ["pipe", "pipe", "pipe"] })
+  launch(id: string): Effect.Effect<Child.Child> {
+    const started = Scope.provide(Child.start(process.execPath, [program, ...this.#args]), this.#scope)
+    return Effect.map(started, (child) => {
       const lines = new Lines()
-      child.stdout.on("data", (chunk: Uint8Array) => lines.push(chunk, (line) => this.#receive(id, line)))
-      child.stderr.setEncoding("utf8").on("data", (text: string) => void this.stderr.push(`${id}: ${text}`))
-      child.stdin.on("error", () => {}) // The process has exited, so messages in flight to it are lost.
+      const { stderr, stdout } = child.process
+      stdout.on("data", (text: string) => lines.push(Buffer.from(text), (line) => this.#receive(id, line)))
+      stderr.on("data", (text: string) => void this.stderr.push(`${id}: ${text}`))
       this.#children.set(id, child)
+      return child
     })
   }
 
   /** Starts a node and waits until it is ready. */
   start(id: string): Effect.Effect<void> {
-    const init = { type: "init", node_id: id, node_ids: this.ids }
-    return this.launch(id).pipe(Effect.andThen(this.request("c0", id, init, startTime)), Effect.asVoid, Effect.orDie)
+    const init = this.request("c0", id, { type: "init", node_id: id, node_ids: this.ids }, startTime)
+    return this.launch(id).pipe(Effect.flatMap((child) => child.whileRunning(init)), Effect.asVoid, Effect.orDie)
   }
 
   get startAll(): Effect.Effect<void> {
@@ -105,29 +105,31 @@ export class Maelstrom {
 
   /** Kills a node and waits until it exits. */
   kill(id: string): Effect.Effect<void> {
-    return Effect.callback<void>((resume) => {
+    return Effect.suspend(() => {
       const child = this.#children.get(id)
       this.#children.delete(id)
-      if (child === undefined || child.exitCode !== null || child.signalCode !== null) return resume(Effect.void)
-      child.once("close", () => resume(Effect.void))
-      child.kill("SIGKILL")
+      return child === undefined ? Effect.void : Effect.asVoid(child.stop("SIGKILL"))
     })
   }
 
-  /** Closes a node's stdin and returns its exit code. */
-  closeInput(id: string): Effect.Effect<number | null> {
-    return Effect.callback<number | null>((resume) => {
+  /** Closes a node's stdin and returns how it has ended. */
+  closeInput(id: string): Effect.Effect<Child.Ending> {
+    return Effect.suspend(() => {
       const child = this.#children.get(id)
       this.#children.delete(id)
-      if (child === undefined || child.exitCode !== null) return resume(Effect.succeed(child?.exitCode ?? null))
-      child.once("close", (code) => resume(Effect.succeed(code)))
-      child.stdin?.end()
+      child?.process.stdin.end()
+      return child?.exited ?? Effect.die(new Error(`${id} is not running`))
     })
+  }
+
+  /** Runs an effect that needs the running nodes. Dies with the output of a node that ends meanwhile. */
+  whileRunning<A>(effect: Effect.Effect<A>): Effect.Effect<A> {
+    return Effect.suspend(() => [...this.#children.values()].reduce((inner, node) => node.whileRunning(inner), effect))
   }
 
   /** The nodes that exited unexpectedly. */
   get ended(): ReadonlyArray<string> {
-    return [...this.#children].filter(([, child]) => child.exitCode !== null).map(([id]) => id)
+    return [...this.#children].filter(([, child]) => !child.isRunning()).map(([id]) => id)
   }
 
   /** Drops all further messages from `from` to `to`. */
@@ -173,7 +175,7 @@ export class Maelstrom {
 
   /** Writes an arbitrary line to a node. */
   write(node: string, line: string): void {
-    this.#children.get(node)?.stdin?.write(`${line}\n`)
+    this.#children.get(node)?.process.stdin.write(`${line}\n`)
   }
 
   #receive(id: string, line: string): void {

@@ -1,17 +1,10 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { mkdtemp, rm } from "node:fs/promises"
-import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import { checkLinearizable } from "./Clients.ts"
 import { Maelstrom } from "./Maelstrom.ts"
 
 const ids = ["n0", "n1", "n2"]
-
-const temporaryDirectory = Effect.acquireRelease(
-  Effect.promise(() => mkdtemp(join(tmpdir(), "maelstrom-"))),
-  (directory) => Effect.promise(() => rm(directory, { recursive: true, force: true }))
-)
 
 it.live(
   "no acknowledged write is lost when nodes are killed and restarted from their files",
