@@ -9,6 +9,7 @@ import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import * as Large from "../../packages/sql/test/internal/member/divergence/largeDatabase.ts"
 import { ifComplete } from "../fixtures/completeRun.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { importProgram, partnersSince, type Release } from "../released/Release.ts"
@@ -63,7 +64,7 @@ describe.each(ifComplete("8246e2f"))("%s compares no pages:", async (release) =>
       assert.deepStrictEqual([yield* countHashes, isRebuilt()], [1, false])
       const { sql } = yield* restart(Released, Large.changeValue)
       assert.strictEqual(yield* countHashes, 2)
-      yield* Large.until(isRebuilt)
+      yield* eventually("the member is rebuilt", isRebuilt, { every: 50 })
       assert.deepStrictEqual(yield* Effect.eventually(sql`SELECT value FROM t WHERE id = 50`.values), [["value50"]])
       assert.strictEqual(count(Large.byPages), 0)
     })))
@@ -74,7 +75,7 @@ describe.each(ifComplete("8246e2f"))("%s compares no pages:", async (release) =>
       const { raft, sql } = yield* restart(Current, Large.corruptIndex)
       assert.strictEqual(yield* countHashes, 1)
       yield* Effect.forkScoped(Effect.exit(raft.snapshot))
-      yield* Large.until(isRebuilt)
+      yield* eventually("the member is rebuilt", isRebuilt, { every: 50 })
       assert.deepStrictEqual(yield* Effect.eventually(sql`SELECT id FROM t WHERE key = 'key50'`.values), [[50]])
     })))
 
@@ -89,7 +90,7 @@ describe.each(ifComplete("8246e2f"))("%s compares no pages:", async (release) =>
         using database = new DatabaseSync(join(directory, `${id}.db`), { readOnly: true, timeout: 5000 })
         return database.prepare("SELECT outcomes FROM effect_raft").get()!["outcomes"]
       }
-      yield* Large.until(() => outcomesOf("n1") === outcomesOf("n3"))
+      yield* eventually("n1 and n3 have equal outcomes", () => outcomesOf("n1") === outcomesOf("n3"), { every: 50 })
       assert.isFalse(isRebuilt())
     })))
 })

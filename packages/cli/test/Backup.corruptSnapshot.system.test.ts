@@ -1,10 +1,11 @@
 /** A running node replaces its snapshot when a member or a backup finds that snapshot corrupt. */
 import { FileStorage } from "@effect-raft/storage"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
+import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { Raft, RaftConfig, Replicated } from "effect-raft"
 import { readFileSync, writeFileSync } from "node:fs"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { filesOf } from "./Directory.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 
@@ -38,9 +39,8 @@ it.live.each(["a new member", "a backup"])(
 
       const flags = ["--cluster", "app", "--nodes", "n1=n1:1"]
       if (reader === "a backup") {
-        const retries = { schedule: Schedule.spaced(250), times: 80 }
         const backUp = run("backup", path("saved.backup"), ...flags)
-        assert.strictEqual((yield* Effect.repeat(backUp, { ...retries, until: ({ code }) => code === 0 })).code, 0)
+        yield* eventually("a backup succeeds", Effect.orDie(backUp), { until: ({ code }) => code === 0, every: 250 })
       } else {
         const n2 = yield* start({ id: "n2" })
         assert.strictEqual((yield* run("add", "n2", "n2:1", ...flags)).code, 0)

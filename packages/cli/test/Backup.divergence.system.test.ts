@@ -2,14 +2,16 @@ import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as RetainedLog from "@effect-raft/storage/RetainedLog"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Exit, Layer, Logger, Schedule, Schema, Scope } from "effect"
+import { Context, Effect, Exit, Layer, Logger, Schema, Scope } from "effect"
 import { MemoryNetwork, Raft, RaftConfig, Replicated } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
 import { TestConsole } from "effect/testing"
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
-import { effectRaft, fill, temporary } from "./Directory.ts"
+import { eventually } from "../../../test/fixtures/eventually.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
+import { effectRaft, fill } from "./Directory.ts"
 
 class Sum extends Replicated.Service<Sum>()("test/Sum", {
   state: Schema.Int,
@@ -18,8 +20,6 @@ class Sum extends Replicated.Service<Sum>()("test/Sum", {
 }) {}
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
-
-const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.retry(effect, Schedule.spaced(20))
 
 /** Runs three nodes until each has a snapshot and the alarm that n2 has diverged. n2 uses the given storage. */
 const diverge = Effect.fnUntraced(
@@ -41,12 +41,12 @@ const diverge = Effect.fnUntraced(
     const add = Effect.retry(Context.get(first, Sum).Add(), { while: ({ _tag }) => _tag === "NotLeader" })
     const rafts = nodes.map(Context.get(Raft.Raft))
     yield* add
-    for (const raft of rafts) yield* eventually(raft.snapshot)
+    for (const raft of rafts) yield* eventually("the node takes a snapshot", raft.snapshot)
     yield* add
     for (const raft of rafts) {
-      yield* eventually(
-        Effect.filterOrFail(raft.status, ({ alarms = [] }) => alarms.some(({ about }) => about === "n2"))
-      )
+      yield* eventually("the node has an alarm about n2", raft.status, {
+        until: ({ alarms = [] }) => alarms.some(({ about }) => about === "n2")
+      })
     }
   },
   Effect.scoped,
@@ -57,7 +57,7 @@ it.live.each(["files", "sqlite"])(
   "the directory of a diverged node is backed up only on request: %s",
   (kind) =>
     Effect.gen(function*() {
-      const root = yield* temporary
+      const root = yield* temporaryDirectory
       yield* diverge(root, kind)
       const [directory, file] = [join(root, "n2"), join(root, "n2.backup")]
 
@@ -77,7 +77,7 @@ it.live.each(["files", "sqlite"])(
   "doctor and unsafe-recover warn only about the directory of a diverged node: %s",
   (kind) =>
     Effect.gen(function*() {
-      const root = yield* temporary
+      const root = yield* temporaryDirectory
       yield* diverge(root, kind)
       for (const command of [["doctor"], ["doctor", "--sources"], ["doctor", "--json"], ["unsafe-recover"]]) {
         const { code, out } = yield* effectRaft(...command, join(root, "n2"))
@@ -92,7 +92,7 @@ it.live.each(["files", "sqlite"])(
 
 it.live("the directory of an outvoted node is still suspect after its alarm is cleared", () =>
   Effect.gen(function*() {
-    const root = yield* temporary
+    const root = yield* temporaryDirectory
     yield* diverge(root, "files")
     const [directory, record] = [join(root, "n2"), join(root, "n2", "alarms")]
     writeFileSync(record, JSON.stringify({ ...JSON.parse(readFileSync(record, "utf8")), alarms: [] }))
@@ -102,7 +102,7 @@ it.live("the directory of an outvoted node is still suspect after its alarm is c
 
 it.live("a snapshot from before a rebuild is backed up only on request, although the alarm is cleared", () =>
   Effect.gen(function*() {
-    const [directory, root] = [yield* temporary, yield* temporary]
+    const [directory, root] = [yield* temporaryDirectory, yield* temporaryDirectory]
     yield* fill(directory, ["n1", "n2", "n3"])
     const recordRebuildAt = Effect.fnUntraced(function*(suspectUpTo: number) {
       const storage = yield* Storage
@@ -125,7 +125,7 @@ it.live("a snapshot from before a rebuild is backed up only on request, although
 
 it.live("the state that a tied node has set aside can be backed up and restored", () =>
   Effect.gen(function*() {
-    const root = yield* temporary
+    const root = yield* temporaryDirectory
     const start = Effect.fnUntraced(function*(id: string, cluster = "old") {
       const scope = yield* Scope.fork(yield* Effect.scope)
       const node = Sum.toLayer(0, { Add: (sum) => [sum || Number(id.slice(1)), undefined], Total: (sum) => sum })
@@ -136,11 +136,13 @@ it.live("the state that a tied node has set aside can be backed up and restored"
       ])
       const services = yield* Layer.buildWithScope(Layer.fresh(layer), scope)
       const [sum, raft] = [Context.get(services, Sum), Context.get(services, Raft.Raft)]
-      return { raft, add: eventually(sum.Add()), total: eventually(sum.Total()), stop: Scope.close(scope, Exit.void) }
+      const add = eventually(`${id} applies a command`, sum.Add())
+      const total = eventually(`${id} answers a query`, sum.Total())
+      return { raft, add, total, stop: Scope.close(scope, Exit.void) }
     })
     const [n1, n2, n3] = yield* Effect.all([start("n1"), start("n2"), start("n3")], { concurrency: 3 })
     yield* n2.add
-    yield* eventually(Effect.filterOrFail(n2.raft.status, ({ alarms = [] }) => alarms.length > 0))
+    yield* eventually("n2 has an alarm", n2.raft.status, { until: ({ alarms = [] }) => alarms.length > 0 })
     yield* Effect.all([n2.add, n2.stop, Effect.replicateEffect(n1.add, 3)])
     for (const { raft, total } of [n1, n3]) yield* Effect.andThen(total, raft.snapshot)
     assert.oneOf(yield* (yield* start("n2")).total, [1, 3])

@@ -7,14 +7,15 @@ import { closeSync, existsSync, openSync, readdirSync, readFileSync, renameSync,
 import { createServer } from "node:http"
 import { join } from "node:path"
 import { programOf } from "../../../test/fixtures/programs.ts"
-import { corrupt, effectRaft, fill, temporary } from "./Directory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
+import { corrupt, effectRaft, fill } from "./Directory.ts"
 
 const ids = ["n1", "n2", "n3"]
 const members = ids.map((id) => `${id}=${id}-new:7101`).join()
 
 /** A temporary root with a node's data directory and a backup of it. */
 const backedUp = Effect.gen(function*() {
-  const root = yield* temporary
+  const root = yield* temporaryDirectory
   const [directory, file] = [join(root, "n1"), join(root, "kv.backup")]
   yield* fill(directory, ids)
   const { code, err, out } = yield* effectRaft("backup", directory, file)

@@ -8,16 +8,9 @@ import { Log, Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import { Storage, type StorageWrite } from "effect-raft/Storage"
 import { TestConsole } from "effect/testing"
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { crc32 } from "node:zlib"
-
-/** A temporary directory that is removed when the scope closes. */
-export const temporary = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "effect-raft-"))),
-  (directory) => Effect.sync(() => rmSync(directory, { recursive: true, force: true }))
-)
 
 const state = Buffer.alloc(100_000, "state")
 

@@ -8,7 +8,8 @@ import { MemoryStorage } from "effect-raft"
 import { Storage, type StorageError } from "effect-raft/Storage"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { effectRaft, fill, temporary } from "./Directory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
+import { effectRaft, fill } from "./Directory.ts"
 
 const identity = { cluster: "raft", node: "n1", incarnation: 1 }
 
@@ -19,7 +20,7 @@ it.effect.each([[], ["app.db"], ["app.db", "mine.db"], ["mine-lock"]].map((files
   "each command reports a custom storage, in a directory with $files",
   ({ files }) =>
     Effect.gen(function*() {
-      const [directory, output] = [yield* temporary, join(yield* temporary, "output")]
+      const [directory, output] = [yield* temporaryDirectory, join(yield* temporaryDirectory, "output")]
       yield* startOn(directory, MemoryStorage.layerDisk(MemoryStorage.makeDisk()))
       for (const name of files) writeFileSync(join(directory, name), "")
       mkdirSync(join(directory, "raft"))
@@ -42,7 +43,7 @@ it.effect.each([[], ["app.db"], ["app.db", "mine.db"], ["mine-lock"]].map((files
 
 it.effect("names the path of a log in another place", () =>
   Effect.gen(function*() {
-    const [directory, log] = [yield* temporary, yield* temporary]
+    const [directory, log] = [yield* temporaryDirectory, yield* temporaryDirectory]
     yield* startOn(directory, FileStorage.layer({ directory: log }))
     assert.include((yield* effectRaft("doctor", directory)).err, JSON.stringify(log))
     assert.strictEqual((yield* effectRaft("doctor", log)).code, 0)
@@ -50,7 +51,7 @@ it.effect("names the path of a log in another place", () =>
 
 it.effect("checks a log beside the marker of another storage", () =>
   Effect.gen(function*() {
-    const directory = yield* temporary
+    const directory = yield* temporaryDirectory
     yield* fill(directory, ["n1"])
     writeFileSync(join(directory, "custom-storage.txt"), "")
     assert.strictEqual((yield* effectRaft("doctor", directory)).code, 0)
@@ -58,7 +59,7 @@ it.effect("checks a log beside the marker of another storage", () =>
 
 it.effect("finds a SqliteStorage in the subdirectory raft, which leaves no marker", () =>
   Effect.gen(function*() {
-    const directory = yield* temporary
+    const directory = yield* temporaryDirectory
     yield* startOn(directory, SqliteStorage.layer({ file: join(directory, "raft", "node.db") }))
     assert.include((yield* effectRaft("doctor", directory)).out, "Node n1 of cluster raft")
   }))

@@ -3,13 +3,14 @@ import { Effect } from "effect"
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { corrupt, effectRaft, filesOf, fill, fillDatabase, temporary } from "./Directory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
+import { corrupt, effectRaft, filesOf, fill, fillDatabase } from "./Directory.ts"
 
 const three = ["n1", "n2", "n3"]
 
 /** Corrupts a data directory and returns the output of `doctor`. */
 const runDoctor = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, corruption: (directory: string) => void) {
-  const directory = yield* temporary
+  const directory = yield* temporaryDirectory
   yield* fill(directory, ids)
   corruption(directory)
   const before = readdirSync(directory).map((name) => readFileSync(join(directory, name)))
@@ -111,7 +112,7 @@ describe("effect-raft doctor", () => {
 
       assert.match(out, /snapshot +4 +2 +all services/)
       const advice = /effect-raft (backup .*) saved.backup/.exec(out)?.[1] ?? assert.fail(out)
-      const saved = yield* effectRaft(...advice.split(" "), join(yield* temporary, "saved"))
+      const saved = yield* effectRaft(...advice.split(" "), join(yield* temporaryDirectory, "saved"))
       assert.strictEqual(saved.code, 0, saved.err)
     }))
 
@@ -123,7 +124,10 @@ describe("effect-raft doctor", () => {
       })
 
       const path = /effect-raft backup (\S+\.orphaned) saved/.exec(out)?.[1] ?? assert.fail(out)
-      assert.include((yield* effectRaft("backup", path, join(yield* temporary, "saved"))).out, "(entry 4, term 2,")
+      assert.include(
+        (yield* effectRaft("backup", path, join(yield* temporaryDirectory, "saved"))).out,
+        "(entry 4, term 2,"
+      )
     }))
 
   it.effect("neither lists nor backs up a corrupt snapshot file whose log is lost", () =>
@@ -134,14 +138,14 @@ describe("effect-raft doctor", () => {
       })
 
       assert.include(out, "Recovery sources, best first\n  none")
-      const target = yield* temporary
+      const target = yield* temporaryDirectory
       const saved = yield* effectRaft("backup", join(directory, ...filesOf(directory, ".snapshot")), join(target, "a"))
       assert.deepStrictEqual([saved.code, readdirSync(target)], [1, []])
     }))
 
   it.effect("prints the same report for SQLite, with advice for the most severe corruption", () =>
     Effect.gen(function*() {
-      const [files, database] = [yield* temporary, yield* temporary]
+      const [files, database] = [yield* temporaryDirectory, yield* temporaryDirectory]
       yield* fill(files, three)
       yield* fillDatabase(database, three)
       // The output without the per-file lines.
@@ -168,7 +172,7 @@ describe("effect-raft doctor", () => {
 
   it.effect("prints the report as JSON with --json", () =>
     Effect.gen(function*() {
-      const directory = yield* temporary
+      const directory = yield* temporaryDirectory
       yield* fill(directory, three)
       const intact = yield* effectRaft("doctor", "--json", directory)
       const { damage: none, files, isSound, owner } = JSON.parse(intact.out)
@@ -191,7 +195,7 @@ describe("effect-raft doctor", () => {
 
   it.effect("prints the recovery steps if only a lock file remains, but not for an ambiguous directory", () =>
     Effect.gen(function*() {
-      const directory = yield* temporary
+      const directory = yield* temporaryDirectory
       writeFileSync(join(directory, "lock"), "")
       assert.include((yield* effectRaft("doctor", directory)).err, "Recovery steps")
       for (const name of ["a.db", "b.db"]) writeFileSync(join(directory, name), "")
@@ -200,7 +204,7 @@ describe("effect-raft doctor", () => {
 
   it.effect("prints a one-line error for a path that is not a data directory", () =>
     Effect.gen(function*() {
-      const directory = yield* temporary
+      const directory = yield* temporaryDirectory
       assert.deepStrictEqual(yield* effectRaft("doctor", directory), {
         code: 2,
         out: "",

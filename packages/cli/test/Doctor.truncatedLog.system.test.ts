@@ -7,6 +7,7 @@ import { RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import * as SqlNodes from "./SqlNodes.ts"
 
 /** Creates a stopped cluster whose last write is missing from the logs of n1 and n3. */
@@ -26,7 +27,10 @@ const setUp = Effect.fnUntraced(function*(voters: ReadonlyArray<string> = ["n1",
     const clients = yield* Effect.forEach(ids, start, { concurrency: 3 })
     for (const _ of Array(5)) yield* clients[0]!`PRAGMA user_version = 1`
     yield* clients[0]!.unsafe(text)
-    return yield* Effect.forEach(clients, (sql) => Effect.eventually(Effect.delay(sql`SELECT n FROM t`.values, 50)))
+    return yield* Effect.forEach(
+      clients,
+      (sql) => eventually("the node answers a query", sql`SELECT n FROM t`.values, { every: 50 })
+    )
   }, Effect.scoped)
   yield* write(voters, "CREATE TABLE t (n)")
   cpSync(path("n1"), path("shorter"), { recursive: true })

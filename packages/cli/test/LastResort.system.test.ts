@@ -7,8 +7,9 @@ import { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import { copyFileSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import * as PrintPlan from "../src/internal/recovery/printPlan.ts"
-import { corrupt, effectRaft, filesOf, fill, fillDatabase, temporary } from "./Directory.ts"
+import { corrupt, effectRaft, filesOf, fill, fillDatabase } from "./Directory.ts"
 
 const three = ["n1", "n2", "n3"]
 
@@ -20,7 +21,7 @@ describe("effect-raft unsafe-recover", () => {
     "prints the plan, and with --execute makes the survivor the only voter (%s)",
     ([, fillIt]) =>
       Effect.gen(function*() {
-        const directory = join(yield* temporary, "it's n1")
+        const directory = join(yield* temporaryDirectory, "it's n1")
         yield* fillIt(directory, three)
         const before = yield* Inspection.inspect(directory)
 
@@ -51,7 +52,7 @@ describe("effect-raft unsafe-recover", () => {
 
   it.effect("warns about a snapshot that is ahead of the survivor's log", () =>
     Effect.gen(function*() {
-      const directory = join(yield* temporary, "n1")
+      const directory = join(yield* temporaryDirectory, "n1")
       yield* fill(directory, ["n1", "n2"])
       const [name = ""] = filesOf(directory, ".snapshot")
       copyFileSync(join(directory, name), join(directory, name.replace("04-", "20-")))
@@ -64,7 +65,7 @@ describe("effect-raft unsafe-recover", () => {
 
   it.effect("compares survivors on several machines through their printed summaries", () =>
     Effect.gen(function*() {
-      const directory = join(yield* temporary, "n1")
+      const directory = join(yield* temporaryDirectory, "n1")
       yield* fill(directory, ["n1", "n2", "n3", "n4", "n5"])
       const [, token = ""] = /--also (\S+)/.exec((yield* effectRaft("unsafe-recover", directory)).out) ?? []
       const other = Buffer.from(`${Buffer.from(token, "base64url")}`.replace(`"id":"n1"`, `"id":"n2"`)).toString(
@@ -92,7 +93,7 @@ describe("effect-raft unsafe-recover", () => {
     "fails if the node is still running (%s)",
     ([, fillIt, layerOf]) =>
       Effect.gen(function*() {
-        const directory = join(yield* temporary, "n1")
+        const directory = join(yield* temporaryDirectory, "n1")
         yield* fillIt(directory, three)
         const running = yield* Layer.build(layerOf({ directory }))
         yield* Context.get(running, Storage).open({ cluster: "kv", node: "n1", incarnation: 7 })
@@ -107,7 +108,7 @@ describe("effect-raft unsafe-recover", () => {
 
   it.effect("rejects a corrupt directory as a survivor", () =>
     Effect.gen(function*() {
-      const directory = join(yield* temporary, "n1")
+      const directory = join(yield* temporaryDirectory, "n1")
       yield* fill(directory, three)
       corrupt(directory, filesOf(directory, ".wal")[0] ?? "", "entry 2.")
 

@@ -4,15 +4,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestConsole } from "effect/testing"
 import { spawnSync } from "node:child_process"
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import * as Program from "../src/Program.ts"
-
-const temporary = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "completions-"))),
-  (directory) => Effect.sync(() => rmSync(directory, { recursive: true, force: true }))
-)
 
 /** Completes the last word, as Bash does with the completion script loaded. */
 const complete = `COMP_WORDS=(effect-raft "$@"); COMP_CWORD=$#; COMP_LINE="effect-raft $*"; COMP_POINT=\${#COMP_LINE}
@@ -23,7 +18,7 @@ const hasBash = process.platform !== "win32" && spawnSync("bash", ["--version"])
 describe.runIf(hasBash)("Bash completion", () => {
   it.effect("completes files and directories for path arguments", () =>
     Effect.gen(function*() {
-      const directory = yield* temporary
+      const directory = yield* temporaryDirectory
       mkdirSync(join(directory, "node"))
       writeFileSync(join(directory, "nightly.backup"), "")
       assert.strictEqual(yield* Program.run(["--completions", "bash"]), 0)

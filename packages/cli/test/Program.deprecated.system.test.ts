@@ -2,12 +2,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { join } from "node:path"
-import { effectRaft, fill, temporary } from "./Directory.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
+import { effectRaft, fill } from "./Directory.ts"
 
 describe("deprecated commands and flags", () => {
   it.effect("recover a survivor", () =>
     Effect.gen(function*() {
-      const directory = join(yield* temporary, "n1")
+      const directory = join(yield* temporaryDirectory, "n1")
       yield* fill(directory, ["n1", "n2", "n3"])
       const { out } = yield* TestClock.withLive(effectRaft("last-resort", directory, "--carry-out"))
       assert.include(out, "it is now the only voter")

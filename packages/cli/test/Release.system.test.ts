@@ -6,8 +6,8 @@ import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync,
 import { dirname, join } from "node:path"
 import { commitAs, git } from "../../../test/fixtures/git.ts"
 import { programOf } from "../../../test/fixtures/programs.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import * as CopyRelease from "../src/internal/release/copyRelease.ts"
-import { temporary } from "./Directory.ts"
 
 const write = (directory: string, files: Readonly<Record<string, string>>): void => {
   for (const [name, text] of Object.entries(files)) {
@@ -22,7 +22,7 @@ const repository = Effect.fnUntraced(function*(
   after: Readonly<Record<string, string>>,
   tag = "v12"
 ) {
-  const root = realpathSync(yield* temporary)
+  const root = realpathSync(yield* temporaryDirectory)
   write(root, before)
   commitAs(root, tag)
   write(root, after)
@@ -154,7 +154,7 @@ describe("effect-raft release", () => {
       git(shallow, ...advice.replace(/.*: git /, "").split(" "))
       assert.strictEqual(readFileSync(join((yield* CopyRelease.make("v12", shallow)).folder, "a.ts"), "utf8"), "1")
 
-      const noRepository = yield* temporary
+      const noRepository = yield* temporaryDirectory
       assert.match(yield* errorOf("v12", noRepository), /git: not a git repository/)
     }).pipe(Effect.scoped))
 
@@ -179,7 +179,7 @@ describe("effect-raft release", () => {
 
 it.effect("a checkout writes nothing through tracked links, and accepts a directory named like a source file", () =>
   Effect.gen(function*() {
-    const outside = realpathSync(yield* temporary)
+    const outside = realpathSync(yield* temporaryDirectory)
     const source = "import \"@app/a.ts\""
     write(outside, { "shared.ts": source, "rates/index.js": source })
     const tsconfig = JSON.stringify({ compilerOptions: { paths: { "@app/*": ["./src/*"] } } })

@@ -10,8 +10,9 @@ import { SqlClient } from "effect/sql"
 import { TestConsole } from "effect/testing"
 import { join } from "node:path"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import * as Connect from "../src/internal/connection/connect.ts"
-import { effectRaft, temporary } from "./Directory.ts"
+import { effectRaft } from "./Directory.ts"
 
 export interface Options {
   readonly id?: string
@@ -28,7 +29,7 @@ export const runOver = (transport: Layer.Layer<Transport>, ...args: ReadonlyArra
   effectRaft(...args).pipe(Effect.provideService(Connect.Network, transport), Effect.provide(TestConsole.layer))
 
 export const make = Effect.gen(function*() {
-  const root = yield* temporary
+  const root = yield* temporaryDirectory
   const path = (...names: ReadonlyArray<string>) => join(root, ...names)
   const network = yield* Layer.build(MemoryNetwork.layer())
   const transport = Layer.succeed(Transport, { join: Context.get(network, MemoryNetwork.MemoryNetwork).join })

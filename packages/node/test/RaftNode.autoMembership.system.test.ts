@@ -3,13 +3,13 @@ import { RaftNode } from "@effect-raft/node"
 import { Backup, Restoration } from "@effect-raft/storage"
 import { TcpTransport } from "@effect-raft/transport"
 import { assert, it } from "@effect/vitest"
-import { ConfigProvider, Effect, Layer, Schedule, Schema } from "effect"
+import { ConfigProvider, Effect, Layer, Schema } from "effect"
 import { Locks, Raft, RaftConfig } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
-import { fork } from "node:child_process"
-import { once } from "node:events"
 import { join } from "node:path"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
+import * as Child from "../../../test/fixtures/Child.ts"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { programOf } from "../../../test/fixtures/programs.ts"
 import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
@@ -24,12 +24,9 @@ const Report = Schema.Struct({ id: Schema.String, token: Schema.Finite, voters: 
 /** Starts a process on an empty volume, and waits until it is ready. */
 const startEmpty = Effect.fnUntraced(function*(RAFT_ID: string, RAFT_PEERS: string) {
   const env = { ...process.env, RAFT_ID, RAFT_PEERS, RAFT_DIRECTORY: yield* temporaryDirectory }
-  const child = fork(programOf("healingNode"), { env, execArgv: [], stdio: ["ignore", "ignore", "inherit", "ipc"] })
-  const exited = once(child, "exit")
-  const kill = Effect.andThen(Effect.sync(() => child.kill("SIGKILL")), Effect.promise(() => exited))
-  yield* Effect.addFinalizer(() => kill)
-  const [report] = yield* Effect.promise(() => Promise.race([once(child, "message"), exited]))
-  return { ...yield* Schema.decodeUnknownEffect(Report)(report), kill }
+  const child = yield* Child.start(process.execPath, [programOf("healingNode")], { env })
+  const report = yield* child.awaitOutput(/report (\{.*\})\n/)
+  return { ...yield* Schema.decodeEffect(Schema.fromJsonString(Report))(report), kill: child.stop("SIGKILL") }
 })
 
 it.live(
@@ -95,8 +92,8 @@ it.live(
           return yield* Layer.build(Layer.provide(node, settings))
         })
       )
-      const settled = Effect.repeat(status, {
-        schedule: Schedule.spaced(100),
+      const settled = eventually("there are three voters and no client connections", status, {
+        every: 100,
         until: ({ members }) => members.filter(({ role }) => role === "voter").length === 3 && clients.size === 0
       })
       for (const node of nodes) {

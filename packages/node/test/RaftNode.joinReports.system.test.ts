@@ -3,6 +3,7 @@ import { TcpTransport } from "@effect-raft/transport"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Operator } from "effect-raft"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import * as TcpPods from "./fixtures/TcpPods.ts"
 
 const auto = { RAFT_AUTO_MEMBERSHIP: "true" }
@@ -60,9 +61,10 @@ describe.concurrent("automatic membership", () => {
       assert.notInclude(waiting, "to be added")
 
       const first = yield* start(0, { ...auto, RAFT_PEERS: TcpPods.listOf(addresses.slice(0, 1)) })
-      yield* TcpPods.until(
-        Effect.map(first.status, ({ members }) => members.filter(({ role }) => role === "voter").length === 3)
-      )
+      yield* eventually("there are three voters", Effect.orDie(first.status), {
+        until: ({ members }) => members.filter(({ role }) => role === "voter").length === 3,
+        every: 50
+      })
       const events = yield* automaticEventsAt(addresses)
       assert.match(events, /app-1-\w+ asks to join as a learner, because/)
       assert.match(events, /asks to promote app-1-\w+, app-2-\w+, because/)
@@ -75,7 +77,10 @@ describe.concurrent("automatic membership", () => {
       yield* first.stop
       const restarted = yield* start(0, { ...auto, RAFT_PEERS: TcpPods.listOf(addresses.slice(0, 1)) })
       yield* restarted.logs("omits the voters")
-      yield* TcpPods.until(Effect.map(reasonsAt(addresses[0]), (reasons) => reasons.includes("pre-vote")))
+      yield* eventually("the node reports its pre-vote", Effect.orDie(reasonsAt(addresses[0])), {
+        until: (reasons) => reasons.includes("pre-vote"),
+        every: 50
+      })
       assert.lengthOf((yield* reasonsAt(addresses[0])).split("restore `replicas`"), 2)
     }))
 

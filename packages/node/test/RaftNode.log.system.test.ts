@@ -1,20 +1,18 @@
 /** What a production node prints with Effect's default logger. */
 import { RaftNode } from "@effect-raft/node"
-import { afterAll, assert, it } from "@effect/vitest"
-import { ConfigProvider, Console, Context, Effect, Layer, Runtime, Schedule, Schema } from "effect"
+import { assert, it } from "@effect/vitest"
+import { ConfigProvider, Console, Context, Effect, Layer, Runtime, Schema } from "effect"
 import { MemoryStorage, Raft, RaftConfig, Replicated } from "effect-raft"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { format } from "node:util"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 
-const root = mkdtempSync(join(tmpdir(), "node-log-"))
-afterAll(() => rmSync(root, { recursive: true }))
-
-const makeHost = (layers: RaftNode.Layers = {}) => {
-  const directory = mkdtempSync(join(root, "data-"))
+const makeHost = Effect.fnUntraced(function*(layers: RaftNode.Layers = {}) {
+  const directory = yield* temporaryDirectory
   const [stdout, stderr] = [new Array<string>(), new Array<string>()]
   const into = (records: Array<string>) => (...args: ReadonlyArray<unknown>) => void records.push(format(...args))
   const node = (env: Record<string, string> = {}) =>
@@ -25,13 +23,13 @@ const makeHost = (layers: RaftNode.Layers = {}) => {
     ])
   const count = (text: string) => [...stdout, ...stderr].join().split(text).length - 1
   return { count, directory, node, stderr, stdout }
-}
+})
 
 const run = <A, E>(node: Layer.Layer<A, E>) => Effect.scoped(Layer.build(node))
 
 it.live("logs one line at each start, which says whether it created a cluster", () =>
   Effect.gen(function*() {
-    const { directory, node, stderr } = makeHost()
+    const { directory, node, stderr } = yield* makeHost()
     yield* Effect.andThen(run(node()), run(node()))
     assert.lengthOf(stderr, 2)
     assert.include(stderr[0], `its data in ${directory}: it created a new cluster`)
@@ -41,7 +39,7 @@ it.live("logs one line at each start, which says whether it created a cluster", 
 
 it.live("logs no data directory if the storage is in memory", () =>
   Effect.gen(function*() {
-    const { count, directory, node } = makeHost({ storage: MemoryStorage.layer })
+    const { count, directory, node } = yield* makeHost({ storage: MemoryStorage.layer })
     yield* run(node())
     assert.deepStrictEqual(["its data in memory: it created", directory].map(count), [1, 0])
   }))
@@ -53,7 +51,7 @@ it.live("logs a failed start once, and runMain does not repeat it", () =>
       commands: { Add: Replicated.command({ success: Schema.Int }) },
       queries: {}
     }) {}
-    const { count, directory, node } = makeHost()
+    const { count, directory, node } = yield* makeHost()
     const services = [Counter.toLayer(0, { Add: (total) => [total + 1, total] })] as const
     const first = RaftNode.layer(services, { directory, listen: "127.0.0.1:0", exitOnFatal: false })
     yield* Effect.provide(Counter.use((counter) => counter.Add()), first)
@@ -68,11 +66,11 @@ it.live("logs a failed start once, and runMain does not repeat it", () =>
 
 it.live("connects with any line ending in the secret, and logs connections and its removal on one line", () =>
   Effect.gen(function*() {
-    const [secret, file] = ["0123456789abcdef", join(root, "secret")]
+    const [secret, file] = ["0123456789abcdef", join(yield* temporaryDirectory, "secret")]
     writeFileSync(file, `${secret}\r\n`)
     const ports = yield* freePorts(3)
     const members = ports.map((port, at) => `n${at + 1}=127.0.0.1:${port}`).join()
-    const { count, node, stdout } = makeHost()
+    const { count, node, stdout } = yield* makeHost()
     const settings = (at: number) => ({
       RAFT_ID: `n${at + 1}`,
       RAFT_MEMBERS: members,
@@ -81,16 +79,15 @@ it.live("connects with any line ending in the secret, and logs connections and i
     const nodes = yield* Effect.forEach(
       [
         node({ ...settings(0), RAFT_TCP_SECRET_FILE: file }),
-        makeHost().node({ ...settings(1), RAFT_TCP_SECRET: `${secret}\r` }),
-        makeHost().node({ ...settings(2), RAFT_TCP_SECRET: secret })
+        (yield* makeHost()).node({ ...settings(1), RAFT_TCP_SECRET: `${secret}\r` }),
+        (yield* makeHost()).node({ ...settings(2), RAFT_TCP_SECRET: secret })
       ],
       (each) => Effect.map(Layer.build(each), (services) => Context.get(services, Raft.Raft)),
       { concurrency: 3 }
     )
-    const schedule = Schedule.spaced(20)
-    yield* Effect.retry(Effect.firstSuccessOf(nodes.map((raft) => raft.remove("n1"))), schedule)
+    yield* eventually("n1 is removed", Effect.firstSuccessOf(nodes.map((raft) => raft.remove("n1"))))
     const removal = "n1 was removed from the cluster. Unless"
-    yield* Effect.repeat(Effect.void, { schedule, until: () => count(removal) > 0 })
+    yield* eventually("n1 logs its removal", () => count(removal) > 0)
     assert.deepStrictEqual([removal, "creates a new cluster of n1, n2, n3", secret].map(count), [1, 1, 0])
     assert.isAbove(count(": connected { cluster: 'raft', node: 'n1', peer: 'n"), 0)
     assert.deepStrictEqual(stdout.filter((record) => record.includes("\n")), [])

@@ -3,11 +3,12 @@ import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
 import { TestCluster } from "@effect-raft/testing"
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger } from "effect"
+import { Context, Effect, Layer } from "effect"
 import { MemoryStorage, Raft } from "effect-raft"
 import type { Storage } from "effect-raft/Storage"
 import type { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../test/fixtures/Logs.ts"
 import { count, counter, custom, environment, node, transport, visit, Visits, warningsOf } from "./fixtures/Served.ts"
 
 const inTest = Layer.provide(node, RaftNode.layerTest)
@@ -85,8 +86,7 @@ it.effect("a custom state machine says that its log belongs to a node of service
   Effect.gen(function*() {
     const [disk, lines] = [MemoryStorage.makeDisk(), [] as Array<string>]
     yield* Effect.provide(visit, onDisk(node, disk))
-    const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
-    yield* Effect.forkScoped(Layer.build(Layer.provide(onDisk(custom, disk), logger)))
+    yield* Effect.forkScoped(Layer.build(Layer.provide(onDisk(custom, disk), Logs.into(lines))))
     yield* TestClock.adjust("10 seconds")
     assert.include(lines.join("\n"), "start it with RaftNode.serve")
   }))

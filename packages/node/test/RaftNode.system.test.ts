@@ -8,16 +8,10 @@ import { assert, it } from "@effect/vitest"
 import { ConfigProvider, Context, Effect, Fiber, Layer } from "effect"
 import { Locks, Raft, RaftConfig, Replicated } from "effect-raft"
 import { SqlClient } from "effect/sql"
-import { mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
-
-const temporary = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "node-"))),
-  (directory) => Effect.sync(() => rmSync(directory, { recursive: true }))
-)
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 
 const addresses = (count: number) => Effect.map(freePorts(count), (ports) => ports.map((port) => `127.0.0.1:${port}`))
 
@@ -34,7 +28,7 @@ const nodeOf = (directory: string, env: Record<string, string>) =>
 it.live("grows from one node to three at other addresses, and keeps its data", () =>
   Effect.gen(function*() {
     const [original = "", moved = "", ...others] = yield* addresses(4)
-    const directory = yield* temporary
+    const directory = yield* temporaryDirectory
     yield* Effect.provide(insert, nodeOf(directory, { RAFT_TCP_LISTEN: original }))
     const settings = (id: string, address: string) => ({
       RAFT_ID: id,
@@ -44,7 +38,7 @@ it.live("grows from one node to three at other addresses, and keeps its data", (
     const raft = Context.get(yield* Layer.build(nodeOf(directory, settings("n1", moved))), Raft.Raft)
     for (const [index, address] of others.entries()) {
       const id = `n${index + 2}`
-      const starting = yield* Effect.forkChild(Layer.build(nodeOf(yield* temporary, settings(id, address))))
+      const starting = yield* Effect.forkChild(Layer.build(nodeOf(yield* temporaryDirectory, settings(id, address))))
       yield* raft.addVoter({ id, address })
       assert.deepEqual(yield* Effect.provideContext(users, yield* Fiber.join(starting)), [{ name: "Ada" }])
     }
@@ -56,7 +50,7 @@ it.live.each([{ log: "raft", list: "RAFT_MEMBERS" }, { log: ".", list: "RAFT_PEE
   ({ list, log }) =>
     Effect.gen(function*() {
       const [address = ""] = yield* addresses(1)
-      const directory = yield* temporary
+      const directory = yield* temporaryDirectory
       const separate = Replicated.node([Sql.service({ file: join(directory, "app.db") }), Locks.layer], {
         id: "a",
         bootstrap: { members: [{ id: "a", address }] }
@@ -76,7 +70,7 @@ it.live.each([{ log: "raft", list: "RAFT_MEMBERS" }, { log: ".", list: "RAFT_PEE
 it.live("offline tools find the log in the data directory", () =>
   Effect.gen(function*() {
     const [address = ""] = yield* addresses(1)
-    const directory = yield* temporary
+    const directory = yield* temporaryDirectory
     const snapshot = Raft.Raft.use((raft) => raft.snapshot)
     const atLeast = yield* Effect.provide(snapshot, nodeOf(directory, { RAFT_TCP_LISTEN: address }))
     assert.strictEqual((yield* Inspection.inspect(directory)).directory, join(directory, "raft"))
@@ -88,7 +82,7 @@ it.live("offline tools find the log in the data directory", () =>
 it.live("a remote client reaches a node with a generated ID by its address", () =>
   Effect.gen(function*() {
     const [down = "", address = ""] = yield* addresses(2)
-    yield* Layer.build(nodeOf(yield* temporary, { RAFT_ID: "a", RAFT_PEERS: `a=${address}` }))
+    yield* Layer.build(nodeOf(yield* temporaryDirectory, { RAFT_ID: "a", RAFT_PEERS: `a=${address}` }))
     const client = Replicated.client([Locks.Locks], { members: [{ address: down }, { address }] }).pipe(
       Layer.provide(TcpTransport.layerClient())
     )

@@ -6,13 +6,11 @@ import { MemoryNetwork } from "effect-raft"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { eventually } from "../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 import * as PointInTime from "../src/PointInTime.ts"
 import { members, start } from "./nodes.ts"
 import { contentOf } from "./plainFiles.ts"
-
-const eventually = <E>(condition: Effect.Effect<boolean, E>) =>
-  Effect.repeat(Effect.delay(condition, 100), { until: (holds) => holds })
 
 it.live("after a rebuild, a recovery avoids an older snapshot if the log is complete, and otherwise warns", () =>
   Effect.gen(function*() {
@@ -29,8 +27,12 @@ it.live("after a rebuild, a recovery avoids an older snapshot if the log is comp
     other.close()
     const diverged = yield* third.raft.snapshot
     const aside = join(directory, "n3.db-raft-replaced-1")
-    yield* eventually(Effect.map(sql`UPDATE t SET n = n + 1 WHERE id = 1`, () => existsSync(aside)))
-    yield* eventually(Effect.map(third.raft.status, ({ alarms = [] }) => alarms.length === 0))
+    const update = Effect.orDie(sql`UPDATE t SET n = n + 1 WHERE id = 1`)
+    yield* eventually("n3 sets its file aside", update, { until: () => existsSync(aside), every: 100 })
+    yield* eventually("n3 has no alarm", third.raft.status, {
+      until: ({ alarms = [] }) => alarms.length === 0,
+      every: 100
+    })
     yield* third.stop
 
     const retained = yield* RetainedLog.open(join(directory, "n3"))

@@ -2,12 +2,13 @@
 import { FileStorage } from "@effect-raft/storage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Logger } from "effect"
+import { Effect, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { Storage, type StorageError } from "effect-raft/Storage"
 import { cpSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import * as Logs from "../../../../test/fixtures/Logs.ts"
 import { temporaryDirectory } from "../../../../test/fixtures/temporaryDirectory.ts"
 import { layerFiles, layoutOf } from "../../src/internal/dataDirectory.ts"
 import * as VolumeIdentity from "../../src/internal/volumeIdentity.ts"
@@ -26,7 +27,7 @@ const custom = () => MemoryStorage.layerDisk(MemoryStorage.makeDisk())
 const open = Effect.fnUntraced(function*(layer: StorageLayer, incarnation: number, node = "n1") {
   const logged: Array<string> = []
   const loaded = yield* Storage.use((storage) => storage.open({ cluster: "raft", node, incarnation })).pipe(
-    Effect.provide([Layer.fresh(layer), Logger.layer([Logger.make(({ message }) => logged.push(String(message)))])])
+    Effect.provide([Layer.fresh(layer), Logs.into(logged)])
   )
   return { disk: loaded.incarnation, logged }
 })

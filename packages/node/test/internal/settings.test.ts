@@ -1,8 +1,9 @@
 /** The settings of a production node. Reading them opens no port. */
 import { assert, it } from "@effect/vitest"
-import { ConfigProvider, Effect, Layer, Logger } from "effect"
+import { ConfigProvider, Effect, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { inspect, parseEnv } from "node:util"
+import * as Logs from "../../../../test/fixtures/Logs.ts"
 import type * as Settings from "../../src/internal/settings.ts"
 import * as Shorthand from "../../src/internal/shorthand.ts"
 
@@ -138,7 +139,7 @@ it.effect.each([{ env: {}, warnings: 0 }, { env: secret, warnings: 1 }])(
       const lines: Array<string> = []
       const { address } = yield* Effect.provide(
         read({ ...env, RAFT_ID: "a", RAFT_MEMBERS: "a=wss://a.invalid/raft" }, { transport }),
-        Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+        Logs.into(lines)
       )
       assert.strictEqual(address, "wss://a.invalid/raft")
       assert.lengthOf(lines.filter((line) => line.includes("RAFT_TCP_* variables have no effect")), warnings)

@@ -1,8 +1,9 @@
 /** How a node waits to start, on an in-memory network. */
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Exit, Fiber, Layer, Logger, Scope } from "effect"
+import { Context, Effect, Exit, Fiber, Layer, Scope } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, RaftConfig } from "effect-raft"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../../test/fixtures/Logs.ts"
 import * as Hosts from "../../src/internal/hosts.ts"
 import * as Startup from "../../src/internal/startup.ts"
 
@@ -19,7 +20,7 @@ it.effect("a node that has been added logs the progress of its snapshot, and the
           Layer.orDie(RaftConfig.layer({ entriesKept: 1, snapshotChunkBytes: 1 }))
         )
       }).pipe(
-        Layer.provide(Logger.layer([Logger.make(({ message }) => lines.push(`${message}`))])),
+        Layer.provide(Logs.into(lines)),
         Layer.build,
         Effect.forkScoped
       )

@@ -4,19 +4,14 @@ import { Backup, Restoration } from "@effect-raft/storage"
 import { assert, it } from "@effect/vitest"
 import { ConfigProvider, Context, Effect, Fiber, Layer } from "effect"
 import { Locks, Raft, RaftConfig } from "effect-raft"
-import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { cpSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { busyMachine } from "../../../../test/fixtures/busyMachine.ts"
 import { freePorts } from "../../../../test/fixtures/freePorts.ts"
+import { temporaryDirectory } from "../../../../test/fixtures/temporaryDirectory.ts"
 
 type List = "RAFT_PEERS" | "RAFT_MEMBERS" | "no list"
 type Settings = Record<string, string>
-
-const temporary = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "volume-"))),
-  (directory) => Effect.sync(() => rmSync(directory, { recursive: true }))
-)
 
 const addresses = (count: number) => Effect.map(freePorts(count), (ports) => ports.map((port) => `127.0.0.1:${port}`))
 
@@ -53,7 +48,7 @@ it.live.each([
   ([owner = "", other = ""]) =>
     Effect.gen(function*() {
       const [address = ""] = yield* addresses(1)
-      const [original, clone] = [yield* temporary, yield* temporary]
+      const [original, clone] = [yield* temporaryDirectory, yield* temporaryDirectory]
       yield* Effect.provide(write, nodeOf(original, alone(owner, "RAFT_PEERS", address)))
       cpSync(original, clone, { recursive: true })
       assert.strictEqual(yield* advisedId(clone, alone(other, "RAFT_PEERS", address)), owner)
@@ -74,7 +69,7 @@ it.live.each<{ readonly created: List; readonly started: List; readonly id: stri
   ({ created, id, started }) =>
     Effect.gen(function*() {
       const [address = ""] = yield* addresses(1)
-      const directory = yield* temporary
+      const directory = yield* temporaryDirectory
       const run = (env: Settings) => Effect.provide(Effect.all([ownId, write]), nodeOf(directory, env))
       const [member, token] = yield* run(alone("old", created, address))
       const advised = yield* advisedId(directory, alone(id, started, address))
@@ -87,7 +82,7 @@ it.live.each<{ readonly created: List; readonly started: List; readonly id: stri
 it.live("a node accepts its generated ID as its name", () =>
   Effect.gen(function*() {
     const [address = ""] = yield* addresses(1)
-    const directory = yield* temporary
+    const directory = yield* temporaryDirectory
     const id = yield* Effect.provide(ownId, nodeOf(directory, alone("app-0", "RAFT_PEERS", address)))
     assert.strictEqual(yield* Effect.provide(ownId, nodeOf(directory, alone(id, "RAFT_PEERS", address))), id)
   }))
@@ -95,7 +90,7 @@ it.live("a node accepts its generated ID as its name", () =>
 it.live("swapped volumes are refused, and a renamed pod rejoins at a new address by following the error", () =>
   Effect.gen(function*() {
     const [first = "", second = "", third = "", moved = ""] = yield* addresses(4)
-    const volumes = [yield* temporary, yield* temporary, yield* temporary] as const
+    const volumes = [yield* temporaryDirectory, yield* temporaryDirectory, yield* temporaryDirectory] as const
     const pod = (id: string, last = `app-2=${third}`) => ({
       RAFT_ID: id,
       RAFT_PEERS: `app-0=${first},app-1=${second},${last}`
@@ -123,7 +118,7 @@ it.live("swapped volumes are refused, and a renamed pod rejoins at a new address
 it.live("a restored volume opens only as the member that it was restored for", () =>
   Effect.gen(function*() {
     const [address = ""] = yield* addresses(1)
-    const [directory, restored] = [yield* temporary, yield* temporary]
+    const [directory, restored] = [yield* temporaryDirectory, yield* temporaryDirectory]
     const snapshot = Effect.andThen(write, Raft.Raft.use((raft) => raft.snapshot))
     const atLeast = yield* Effect.provide(snapshot, nodeOf(directory, alone("app-0", "RAFT_PEERS", address)))
     const file = join(directory, "backup")

@@ -1,7 +1,8 @@
 /** Whether the first peer creates a cluster on an empty volume, with its peers on an in-memory network. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber, Logger } from "effect"
+import { Effect, Fiber } from "effect"
 import { Transport } from "effect-raft/Transport"
+import * as Logs from "../../../../test/fixtures/Logs.ts"
 import { temporaryDirectory } from "../../../../test/fixtures/temporaryDirectory.ts"
 import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 import * as VolumeIdentity from "../../src/internal/volumeIdentity.ts"
@@ -40,8 +41,7 @@ it.effect("waits for a peer that starts late", () =>
 it.effect("names `replicas` first while it waits for its peers", () =>
   Effect.gen(function*() {
     const lines: Array<string> = []
-    const logger = Logger.layer([Logger.make(({ message }) => void lines.push(`${message}`))])
-    yield* Effect.forkChild(Effect.provide(initialMembers(yield* TestNodes.make({ ids: [] })), logger))
+    yield* Effect.forkChild(Effect.provide(initialMembers(yield* TestNodes.make({ ids: [] })), Logs.into(lines)))
     yield* yield* TestNodes.result(Effect.sleep("15 seconds"))
     assert.match(lines.join("\n"), /`replicas`.*`podManagementPolicy/)
   }))

@@ -6,15 +6,15 @@ import { Membership } from "effect-raft/engine"
 import { readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { crc32 } from "node:zlib"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import * as Retention from "../../../src/internal/backup/retention.ts"
-import { temporary } from "../../Directory.ts"
 
 const state = Buffer.from("state")
 const membership = Membership.make([{ id: "n1", address: "n1" }])
 
 /** A directory of backups of cluster `kv`, pruned after each new backup. */
 const makeSeries = Effect.fnUntraced(function*(keep: number) {
-  const directory = yield* temporary
+  const directory = yield* temporaryDirectory
   const nameOf = (day: number) => `kv-2026-12-${String(day).padStart(2, "0")}T031500Z.backup`
   /** Adds a backup for this day of the month that ends at this index. */
   const add = Effect.fnUntraced(function*(day: number, index: number, term = 1) {

@@ -6,8 +6,8 @@ import { Transport } from "effect-raft/Transport"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { PassThrough, Readable } from "node:stream"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { Streams } from "../../../src/internal/console/streams.ts"
-import { temporary } from "../../Directory.ts"
 import * as WorkCluster from "../work/WorkCluster.ts"
 import * as Shop from "./Shop.ts"
 
@@ -120,7 +120,7 @@ it.effect("names what is wrong, and changes nothing", () =>
 it.effect("reads files and standard input as people save them", () =>
   WorkCluster.run(Effect.gen(function*() {
     const { piped, reject, reply } = yield* start()
-    const file = join(yield* temporary, "payload.json")
+    const file = join(yield* temporaryDirectory, "payload.json")
     const text = `{\r\n  "title": "café"\r\n}\r\n`
     const wide = () => Buffer.from(`\ufeff${text}`, "utf16le")
     for (const bytes of [Buffer.from(text), Buffer.from(`\ufeff${text}`), wide(), wide().swap16()]) {

@@ -12,16 +12,18 @@ import { DatabaseSync } from "node:sqlite"
 import { PassThrough, Readable, Writable } from "node:stream"
 import { Counter } from "../../../../../examples/counter/src/Counter.ts"
 import { busyMachine } from "../../../../../test/fixtures/busyMachine.ts"
+import { eventually } from "../../../../../test/fixtures/eventually.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import * as Connect from "../../../src/internal/connection/connect.ts"
 import { Streams } from "../../../src/internal/console/streams.ts"
-import { effectRaft, temporary } from "../../Directory.ts"
+import { effectRaft } from "../../Directory.ts"
 
 const mixed: typeof Sql.layer = (options) => Replicated.node([Counter.layer, Sql.service(options)], options)
 
 /** Starts members. Those in `inFiles` have a database file. */
 const start = Effect.fnUntraced(
   function*(ids: ReadonlyArray<string>, inFiles: ReadonlyArray<string>, layer: typeof Sql.layer = Sql.layer) {
-    const root = yield* temporary
+    const root = yield* temporaryDirectory
     const network = Context.get(yield* Layer.build(MemoryNetwork.layer()), MemoryNetwork.MemoryNetwork)
     const transport = Layer.succeed(Transport, { join: network.join })
     const members = ids.map((id) => ({ id, address: `${id}:1` }))
@@ -65,9 +67,6 @@ const start = Effect.fnUntraced(
     return { fail, node, root, run, runWith, screen, succeed }
   }
 )
-
-const until = <A, E, R>(effect: Effect.Effect<A, E, R>, isDone: (value: A) => boolean) =>
-  Effect.repeat(effect, { until: isDone, schedule: Schedule.spaced(20) })
 
 it.live("the console reads exact values from a mixed node, and writes only with --write", () =>
   Effect.gen(function*() {
@@ -140,7 +139,8 @@ it.live("statements of the application and of a shell are listed and cancelled",
     const { sql } = node(0)
     const endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n"
     const listed = Effect.map(succeed("sql", "running", "--json"), (out) => JSON.parse(out).statements)
-    const running = (count: number) => until(listed, (all) => all.length === count)
+    const running = (count: number) =>
+      Effect.repeat(listed, { until: (all) => all.length === count, schedule: Schedule.spaced(20) })
     yield* sql`CREATE TABLE t (a)`
     const write = yield* Effect.forkChild(Effect.flip(sql.unsafe(`INSERT INTO t ${endless} WHERE i <> ?`, ["secret"])))
     const [{ id, source }] = yield* running(1)
@@ -158,7 +158,7 @@ it.live("statements of the application and of a shell are listed and cancelled",
     assert.match((yield* running(1))[0].source, /^operator /)
     keys.write("\u0003")
     yield* running(0)
-    yield* until(Effect.sync(() => screen.join("")), (text) => /\^C\n.*> /s.test(text))
+    yield* eventually("the prompt follows Ctrl-C", () => screen.join(""), { until: (text) => /\^C\n.*> /s.test(text) })
     keys.write("INSERT INTO t VALUES ('pasted late');\r")
     keys.end(".continue\rBEGIN;\rINSERT INTO t\rVALUES (1);\rCOMMIT;\rBEGIN; DELETE FROM t RETURNING a;\r")
     const { code, err, out } = yield* Fiber.join(shell)
@@ -184,7 +184,7 @@ it.live("compare names the member that has one different row, and one that is do
     file.close()
     const { code, out } = yield* run("compare", "--json")
     assert.deepStrictEqual([code, JSON.parse(out).differing], [1, ["n3"]], out)
-    yield* until(run("compare"), ({ code }) => code === 0)
+    yield* eventually("the members are equal", run("compare"), { until: ({ code }) => code === 0 })
     yield* node(0).stop
     yield* fail(1, /Not compared: n1/, "compare")
     assert.strictEqual(yield* succeed("sql", "--write", "--csv", "DELETE FROM t WHERE i = 1 RETURNING i"), `"i"\n1\n`)
@@ -242,7 +242,7 @@ it.live("after an error or Ctrl-C, the shell commits nothing until .continue, ho
     const { node, runWith, screen } = yield* start(["n1"], [])
     const { sql } = node(0)
     yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, parent REFERENCES t DEFERRABLE INITIALLY DEFERRED)`
-    const prompted = until(Effect.sync(() => screen.join("")), (text) => /\n.*> /s.test(text))
+    const prompted = eventually("the prompt appears", () => screen.join(""), { until: (text) => /\n.*> /s.test(text) })
     const add = "INSERT INTO t VALUES (1, 1);"
     const failures = [
       "DELETE FROM missing;",

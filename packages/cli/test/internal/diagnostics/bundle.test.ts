@@ -3,8 +3,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
-import { temporary } from "../../Directory.ts"
 import * as RunningCluster from "../../RunningCluster.ts"
 
 it.effect("effect-raft bundle includes each reachable member's diagnostics and reports unreachable members", () =>
@@ -13,7 +13,7 @@ it.effect("effect-raft bundle includes each reachable member's diagnostics and r
     const { id } = yield* cluster.awaitLeader
     const other = id === "n1" ? "n2" : "n1"
     yield* TestNodes.result(cluster.stop(other))
-    const directory = yield* temporary
+    const directory = yield* temporaryDirectory
     const path = join(directory, "kv.json")
 
     const { code, err, out } = yield* cluster.effectRaft("bundle", path)

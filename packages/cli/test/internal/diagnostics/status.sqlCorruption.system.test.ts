@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { type Notes, Transport } from "effect-raft/Transport"
 import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { eventually } from "../../../../../test/fixtures/eventually.ts"
 import { corruptLeaf, createDocs } from "../../../../sql/test/internal/sqlite/files/corruption.ts"
 import * as SqlNodes from "../../SqlNodes.ts"
 
@@ -111,7 +112,8 @@ it.live(
       const { flags, nodes, run, startAll, succeed } = yield* makeCluster()
       for (const { sql } of nodes) yield* sql`SELECT 1`
       for (const { file } of nodes) rmSync(file)
-      const { code, out } = yield* Effect.repeat(Effect.delay(run("status", ...flags), 200), {
+      const { code, out } = yield* eventually("no voter can serve requests", run("status", ...flags), {
+        every: 200,
         until: ({ out }) => out.includes("0 of 3 voters can serve requests")
       })
       assert.strictEqual(code, 1)
@@ -140,7 +142,8 @@ it.live("a backup exits with code 1 if the node withholds its snapshot in a tie"
     const backUp = Effect.suspend(() =>
       run("backup", path(`attempt${++attempts}`), "--from", `n${1 + attempts % 2}`, ...flags)
     )
-    const { code } = yield* Effect.repeat(Effect.delay(backUp, 200), {
+    const { code } = yield* eventually("a backup is rejected", backUp, {
+      every: 200,
       until: ({ err }) => err.includes("may have diverged")
     })
     assert.strictEqual(code, 1)

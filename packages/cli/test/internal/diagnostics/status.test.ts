@@ -3,10 +3,10 @@ import { Effect, Sink } from "effect"
 import type { Storage } from "effect-raft/Storage"
 import { TestClock, TestConsole } from "effect/testing"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 import { release } from "../../../../raft/src/internal/observability/status/version.ts"
 import * as StatusReport from "../../../src/internal/diagnostics/statusReport.ts"
-import { temporary } from "../../Directory.ts"
 import * as RunningCluster from "../../RunningCluster.ts"
 
 const text = Effect.map(TestConsole.logLines, (lines) => lines.join("\n"))
@@ -144,7 +144,7 @@ it.effect("status shows why a member is unreachable, and the time of the last ba
     const cluster = yield* RunningCluster.make()
     const { id } = yield* cluster.awaitLeader
     const other = id === "n1" ? "n2" : "n1"
-    const directory = yield* temporary
+    const directory = yield* temporaryDirectory
     const { code } = yield* cluster.effectRaft("backup", join(directory, "one.backup"))
     assert.strictEqual(code, 0)
     yield* TestNodes.result(cluster.stop(other))

@@ -8,9 +8,9 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { readFile } from "node:fs/promises"
 import { join } from "node:path"
 import { Writable } from "node:stream"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import * as Connect from "../../../src/internal/connection/connect.ts"
 import { Streams } from "../../../src/internal/console/streams.ts"
-import { temporary } from "../../Directory.ts"
 import * as WorkCluster from "../work/WorkCluster.ts"
 import * as Shop from "./Shop.ts"
 
@@ -18,7 +18,7 @@ import * as Shop from "./Shop.ts"
 const customers = Array.from({ length: 40 }, () => "é".repeat(50_000))
 
 const setUp = Effect.gen(function*() {
-  const [cluster, directory] = [yield* Shop.make(customers), yield* temporary]
+  const [cluster, directory] = [yield* Shop.make(customers), yield* temporaryDirectory]
   const file = join(directory, "orders.jsonl")
   /** Exports from n2, and runs `event` after each write to the file. */
   const exportWith = (event: Effect.Effect<unknown>) =>

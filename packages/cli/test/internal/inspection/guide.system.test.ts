@@ -3,7 +3,7 @@ import { assert, expect, it } from "@effect/vitest"
 import { ConfigProvider, Effect } from "effect"
 import { readFileSync } from "node:fs"
 import { join, sep } from "node:path"
-import { temporary } from "../../Directory.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { runOver } from "../../SqlNodes.ts"
 import * as WorkCluster from "../work/WorkCluster.ts"
 import * as Shop from "./Shop.ts"
@@ -17,7 +17,7 @@ const environment = ConfigProvider.layer(ConfigProvider.fromEnvRecord({ RAFT_MEM
 
 it.live("the guide shows what the commands print", () =>
   WorkCluster.runLive(Effect.gen(function*() {
-    const [{ transport }, directory] = [yield* Shop.make(["ada", "grace", "ada"]), yield* temporary]
+    const [{ transport }, directory] = [yield* Shop.make(["ada", "grace", "ada"]), yield* temporaryDirectory]
     const transcripts = [...page.matchAll(/^\$ (cat .*|effect-raft (?:services|state|export).*)\n((?:[^$`].*\n)*)/gm)]
     assert.isAtLeast(transcripts.length, 6)
     for (const [, line = "", expected = ""] of transcripts) {

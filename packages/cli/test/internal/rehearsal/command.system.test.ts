@@ -5,10 +5,10 @@ import { renameSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { git } from "../../../../../test/fixtures/git.ts"
 import { programOf, withBusyCompiler } from "../../../../../test/fixtures/programs.ts"
-import { temporary } from "../../Directory.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import * as Project from "./Project.ts"
 
-const projectWith = (nodeArgs: ReadonlyArray<string>) => Effect.map(temporary, (directory) => {
+const projectWith = (nodeArgs: ReadonlyArray<string>) => Effect.map(temporaryDirectory, (directory) => {
   symlinkSync(
     join(import.meta.dirname, "../../../../../examples/auctions/node_modules"),
     join(directory, "node_modules")

@@ -3,8 +3,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { ifComplete } from "../../../../../test/fixtures/completeRun.ts"
+import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { importProgram, partnersSince, type Release } from "../../../../../test/released/Release.ts"
-import { temporary } from "../../Directory.ts"
 import * as WorkCluster from "./WorkCluster.ts"
 import * as Current from "./WorkMember.ts"
 
@@ -45,7 +45,7 @@ describe.each([...ifComplete("8246e2f", "c3a3909"), "b34df1e"] as const)("before
         const { cli } = yield* WorkCluster.make((options) => (options.id === "n3" ? Current : Released).node(options))
         yield* Effect.sleep("5 seconds")
         const { services: [{ id }] } = JSON.parse((yield* cli("services", "--json")).out)
-        const file = join(yield* temporary, "state.jsonl")
+        const file = join(yield* temporaryDirectory, "state.jsonl")
         for (const [command, ...args] of [["services"], ["state", id], ["export", id, file]] as const) {
           const { code, err } = yield* cli(command, ...args, "--from", "n1")
           assert.match(err, /n1 +it is too old.* 0\.9\.0 or later/)

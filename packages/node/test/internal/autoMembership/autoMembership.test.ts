@@ -1,9 +1,10 @@
 /** What the loops of automatic membership report, on an in-memory network. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber, Layer, Logger } from "effect"
+import { Effect, Fiber, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import * as Logs from "../../../../../test/fixtures/Logs.ts"
 import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 import * as AutoMembership from "../../../src/internal/autoMembership/autoMembership.ts"
 import * as Hosts from "../../../src/internal/hosts.ts"
@@ -24,7 +25,7 @@ const logOf = Effect.fnUntraced(function*(wrap: (raft: Raft.Raft["Service"]) => 
       Effect.provideContext(transport)
     )
   }).pipe(
-    Layer.provide(Logger.layer([Logger.make(({ message }) => lines.push(`${message}`))])),
+    Layer.provide(Logs.into(lines)),
     Layer.build,
     Effect.forkScoped
   )

@@ -1,9 +1,10 @@
 /** `Sql.StatementTimeout` on a member and over HTTP, and the outcome of a write that outlasts it in the log. */
 import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
-import { Cause, type Duration, Effect, Exit, Fiber, Layer, Schedule } from "effect"
+import { Cause, type Duration, Effect, Exit, Fiber, Layer } from "effect"
 import { MemoryNetwork, Operator } from "effect-raft"
 import { vi } from "vitest"
+import { eventually } from "../../../../../test/fixtures/eventually.ts"
 import { SlowApply } from "../../../src/internal/member/replica/slowApply.ts"
 import { encodeV2, timeoutOf, withTimeout } from "../../../src/internal/statements/protocol/commandCodec.ts"
 import { command, request } from "../../OneDatabase.ts"
@@ -84,9 +85,9 @@ it.live(
       const transport = yield* Layer.build(Layer.provide(MemoryNetwork.layerTransport, network))
       const operator = yield* Effect.provideContext(Operator.connect({ members, responseTimeout: 20_000 }), transport)
       yield* operator.node("n1").skipEntry!(Number(/entry (\d+)/.exec(error.message)?.[1]))
-      yield* Effect.repeat(raft.status, {
+      yield* eventually("the alarm has ended", raft.status, {
         until: ({ alarms = [] }) => alarms.length === 0,
-        schedule: Schedule.spaced(50)
+        every: 50
       })
       yield* prove
       assert.strictEqual(yield* reasonOf(search(2e6)), "StatementTimeoutError")
@@ -102,7 +103,7 @@ it.live("a write within its own timeout fails no request that has a shorter one"
     const slow = withTimeout(encodeV2(command(request(`INSERT INTO t ${endless}`))), 300_000)
     yield* Effect.forkChild(Effect.exit(raft.propose(slow)))
     const stuck = Effect.map(raft.status, ({ alarms = [] }) => /entry (\d+) is stuck/.exec(JSON.stringify(alarms))?.[1])
-    const index = yield* Effect.repeat(stuck, { until: (each) => each !== undefined, schedule: Schedule.spaced(50) })
+    const index = yield* eventually("the entry is stuck", stuck, { until: (each) => each !== undefined, every: 50 })
     const requests = [sql`SELECT count(*) FROM t`, sql`INSERT INTO t VALUES (1)`]
     const waiting = yield* Effect.forEach(requests, (each) => Effect.forkChild(within(900)(each)))
     const transport = yield* Layer.build(Layer.provide(MemoryNetwork.layerTransport, network))

@@ -5,6 +5,7 @@ import { MemoryNetwork, Operator, type Raft } from "effect-raft"
 import { existsSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { eventually } from "../../../../../test/fixtures/eventually.ts"
 import { Database } from "../../../src/internal/sqlite/database/database.ts"
 import { MemoryStore } from "../../../src/internal/sqlite/stores/memoryStore.ts"
 import { encode, encodeV2 } from "../../../src/internal/statements/protocol/commandCodec.ts"
@@ -17,16 +18,21 @@ interface Node {
   readonly raft: Raft.Raft["Service"]
 }
 
-const until = <A>(effect: Effect.Effect<A>, isDone: (value: A) => boolean) =>
-  Effect.repeat(effect, { until: isDone, schedule: Schedule.spaced(50) })
-
 const stuckAlarms = ({ raft }: Node) =>
   Effect.map(raft.status, ({ alarms = [] }) => alarms.filter(({ kind }) => kind === "stuck"))
+
+const answerTo = <A, E>(query: Effect.Effect<A, E>) => eventually("the member answers a query", query, { every: 200 })
+
+const untilStuck = (node: Node) =>
+  eventually(`${node.id} is stuck`, stuckAlarms(node), { until: ({ length }) => length > 0, every: 50 })
+
+const untilUnstuck = (node: Node) =>
+  eventually(`${node.id} is no longer stuck`, stuckAlarms(node), { until: ({ length }) => length === 0, every: 50 })
 
 /** Appends a statement to the log without a trial, and returns the alarm that it causes on every node. */
 const poison = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, sql: string, ...params: ReadonlyArray<string>) {
   yield* Effect.forkScoped(Effect.exit(nodes[0]!.raft.propose(encodeV2(command(request(sql, ...params))))))
-  for (const node of nodes) yield* until(stuckAlarms(node), ({ length }) => length > 0)
+  for (const node of nodes) yield* untilStuck(node)
   const [alarm] = yield* stuckAlarms(nodes[0]!)
   return { message: alarm!.message, index: Number(alarm!.about.split(" ")[1]) }
 })
@@ -52,9 +58,9 @@ it.live(
       const after = yield* Effect.forEach(ids, nodes.start, { concurrency: 3 })
       const operator = yield* connect(nodes)
       const skip = Effect.flatMap(after[0]!.raft.status, ({ leader = "n1" }) => operator.node(leader).skipEntry!(index))
-      yield* Effect.retry(skip, Schedule.spaced(200))
+      yield* eventually("the entry is skipped", skip, { every: 200 })
       for (const node of after) {
-        yield* until(stuckAlarms(node), ({ length }) => length === 0)
+        yield* untilUnstuck(node)
         yield* node.sql`INSERT INTO t VALUES (${node.id})`
       }
       for (const { sql } of after) assert.deepStrictEqual((yield* sql`SELECT n FROM t`.values).flat(), ids)
@@ -98,9 +104,12 @@ it.live("a member that has finished a skipped entry rebuilds its database", () =
     const rows = Effect.orElseSucceed(finisher.sql`SELECT n FROM t`.values, () => [])
     assert.deepStrictEqual(yield* rows, [[1]])
     yield* (yield* connect(nodes)).node(leader!).skipEntry!(index)
-    yield* until(stuckAlarms(stuck[0]!), ({ length }) => length === 0)
+    yield* untilUnstuck(stuck[0]!)
     yield* stuck[0]!.sql`INSERT INTO t VALUES ('later')`
-    yield* until(rows, (found) => JSON.stringify(found) === `[["later"]]`)
+    yield* eventually("only the later row remains", rows, {
+      until: (found) => JSON.stringify(found) === `[["later"]]`,
+      every: 50
+    })
   }).pipe(Effect.scoped))
 
 it.live("the writes of a remote client fail while an entry is stuck", () =>
@@ -135,13 +144,13 @@ it.live(
       yield* network.isolate(away.id)
       yield* operator.node(leader!).skipEntry!(index)
       for (const node of others) {
-        yield* until(stuckAlarms(node), ({ length }) => length === 0)
+        yield* untilUnstuck(node)
         yield* node.sql`INSERT INTO t VALUES (1)`
       }
       for (const { raft } of others) yield* raft.snapshot
       yield* network.heal
-      yield* until(stuckAlarms(away), ({ length }) => length === 0)
-      assert.lengthOf(yield* Effect.retry(away.sql`SELECT n FROM t`, Schedule.spaced(200)), 2)
+      yield* untilUnstuck(away)
+      assert.lengthOf(yield* answerTo(away.sql`SELECT n FROM t`), 2)
       yield* away.sql`INSERT INTO t VALUES (2)`
       assert.lengthOf(yield* away.sql`SELECT n FROM t`, 3)
       assert.isEmpty((yield* away.raft.status).alarms ?? [])
@@ -183,8 +192,8 @@ it.live.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"] }])(
       assert.match(message, /REINDEX.*DELETE FROM t.*effect-raft skip/)
       const operator = yield* connect(nodes)
       const skip = Effect.flatMap(raft.status, ({ leader = "n1" }) => operator.node(leader).skipEntry!(index))
-      yield* Effect.retry(skip, Schedule.spaced(200))
-      for (const node of all) yield* until(stuckAlarms(node), ({ length }) => length === 0)
+      yield* eventually("the entry is skipped", skip, { every: 200 })
+      for (const node of all) yield* untilUnstuck(node)
       yield* sql`REINDEX`
       assert.lengthOf(yield* sql.unsafe(`${deleteRow} RETURNING n`), 1)
       for (const { sql } of all) assert.isEmpty(yield* sql`SELECT n FROM t`)
@@ -197,10 +206,11 @@ it.live.each(["n1", "n2"])(
   (leader) =>
     Effect.gen(function*() {
       const { all, setAside } = yield* withBrokenIndex(["n1", "n2", "n3"], ["n1"])
-      yield* Effect.eventually(Effect.delay(Effect.firstSuccessOf(all.map(({ raft }) => raft.transfer(leader))), 50))
+      const transfer = Effect.firstSuccessOf(all.map(({ raft }) => raft.transfer(leader)))
+      yield* eventually(`${leader} leads`, transfer, { every: 50 })
       yield* Effect.forkScoped(Effect.exit(all[1]!.sql.unsafe(deleteRow)))
-      yield* until(Effect.sync(setAside), ({ length }) => length > 0)
-      for (const { sql } of all) assert.isEmpty(yield* Effect.retry(sql`SELECT n FROM t`, Schedule.spaced(200)))
+      yield* eventually("a file is set aside", () => setAside().length > 0, { every: 50 })
+      for (const { sql } of all) assert.isEmpty(yield* answerTo(sql`SELECT n FROM t`))
       assert.deepStrictEqual(setAside(), ["n1.db-raft-replaced-1"])
     }).pipe(Effect.scoped)
 )
@@ -219,7 +229,7 @@ it.live(
       renameSync(`${file}-raft-replaced-1`, file)
       if (existsSync(`${file}-raft-replaced-1-wal`)) renameSync(`${file}-raft-replaced-1-wal`, `${file}-wal`)
       const node = yield* nodes.start("n1")
-      const [alarm] = yield* until(stuckAlarms(node), ({ length }) => length > 0)
+      const [alarm] = yield* untilStuck(node)
       yield* (yield* connect(nodes)).node("n1").skipEntry!(Number(alarm!.about.split(" ")[1]))
       yield* node.sql`DROP INDEX i`
       assert.lengthOf(yield* node.sql.unsafe(`${deleteRow} RETURNING n`), 1)
@@ -240,7 +250,7 @@ it.live("a rebuild from the log skips an entry again if the log itself breaks th
     yield* Effect.andThen(first.sql`REINDEX`, first.stop)
     for (const suffix of ["", "-wal", "-shm"]) rmSync(join(nodes.directory, `n1.db${suffix}`), { force: true })
     const { sql } = yield* nodes.start("n1")
-    assert.deepStrictEqual(yield* Effect.retry(sql`SELECT n FROM t`, Schedule.spaced(200)), [{ n: 2 }])
+    assert.deepStrictEqual(yield* answerTo(sql`SELECT n FROM t`), [{ n: 2 }])
     assert.lengthOf(yield* sql.unsafe(`${deleteRow} RETURNING n`), 1)
   }).pipe(Effect.scoped))
 
@@ -254,9 +264,9 @@ it.live("a skip keeps format version 1 if the upgrade would change a row", () =>
       )
     yield* propose("CREATE TABLE t (d, h AS (unixepoch(d) / 3600))", "INSERT INTO t VALUES ('1970-01-01 00:30')")
     yield* Effect.forkScoped(Effect.exit(propose(`INSERT INTO t ${endlessIf("1")}`)))
-    const [alarm] = yield* until(stuckAlarms(node), ({ length }) => length > 0)
+    const [alarm] = yield* untilStuck(node)
     yield* (yield* connect(nodes)).node("n1").skipEntry!(Number(alarm!.about.split(" ")[1]))
-    assert.deepStrictEqual(yield* Effect.retry(node.sql`SELECT h FROM t`, Schedule.spaced(200)), [{ h: 0.5 }])
+    assert.deepStrictEqual(yield* answerTo(node.sql`SELECT h FROM t`), [{ h: 0.5 }])
   }).pipe(Effect.scoped))
 
 it("a format upgrade counts as part of its own entry", () => {

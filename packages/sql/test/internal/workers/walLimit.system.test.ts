@@ -4,6 +4,7 @@ import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { statSync } from "node:fs"
 import { join } from "node:path"
+import { eventually } from "../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { FileStore } from "../../../src/internal/sqlite/stores/fileStore.ts"
 import { maxWalBytes, WalLimit } from "../../../src/internal/workers/walLimit.ts"
@@ -98,7 +99,7 @@ it.live("the WAL of a large transaction is truncated only after its commit", () 
       yield* Effect.sleep(1500)
       assert.isAbove(walBytes(), maxWalBytes)
     }))
-    while (walBytes() > maxWalBytes) yield* Effect.sleep(50)
+    yield* eventually("the WAL is truncated", walBytes, { until: (bytes) => bytes <= maxWalBytes, every: 50 })
   }))
 
 it.effect("a truncation that a reader prevents rolls back an open transaction only once per commit", () =>

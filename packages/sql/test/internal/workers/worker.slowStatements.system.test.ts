@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Stream } from "effect"
 import { MemoryNetwork } from "effect-raft"
+import { eventually } from "../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { members, start } from "../../nodes.ts"
 
@@ -10,7 +11,7 @@ const cluster = Effect.gen(function*() {
   const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
   const nodes = yield* Effect.forEach(members, ({ id }) => start(directory, network, id), { concurrency: 3 })
   const find = Effect.map(nodes[0]!.raft.status, ({ leader }) => nodes.find(({ id }) => id === leader))
-  const leader = yield* Effect.repeat(Effect.delay(find, 20), { until: (node) => node !== undefined })
+  const leader = yield* eventually("there is a leader", find, { until: (node) => node !== undefined })
   return leader!
 })
 

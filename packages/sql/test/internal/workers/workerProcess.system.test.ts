@@ -1,10 +1,11 @@
 /** The worker processes of a member that runs in its own process, with a 256 MB heap. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
-import { execFileSync, spawn } from "node:child_process"
-import { once } from "node:events"
+import { Effect } from "effect"
+import { execFileSync } from "node:child_process"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
+import * as Child from "../../../../../test/fixtures/Child.ts"
+import { eventually } from "../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { environmentOf } from "../../../src/internal/workers/workerCommand.ts"
 import { endless } from "../../runaway.ts"
@@ -13,32 +14,25 @@ const start = Effect.gen(function*() {
   const directory = yield* temporaryDirectory
   // A worker that inherited `-e` would start another member.
   const program = `import(${JSON.stringify(join(import.meta.dirname, "../../runawayMember.ts"))})`
-  const member = yield* Effect.acquireRelease(
-    Effect.sync(() =>
-      spawn(process.execPath, ["--max-old-space-size=256", "--no-warnings", "-e", program], {
-        env: { ...process.env, DATA: directory },
-        stdio: ["pipe", "pipe", "inherit"]
-      })
-    ),
-    (child) => Effect.sync(() => child.kill("SIGKILL"))
-  )
-  const results = createInterface({ input: member.stdout })[Symbol.asyncIterator]()
-  const send = (sql: string, timeout = 60_000) => member.stdin.write(`${JSON.stringify([sql, timeout])}\n`)
-  const run = (sql: string, timeout?: number) =>
-    Effect.promise(async () => {
-      send(sql, timeout)
-      return (await results.next()).value
-    })
+  const args = ["--max-old-space-size=256", "--no-warnings", "-e", program]
+  const member = yield* Child.start(process.execPath, args, { env: { ...process.env, DATA: directory } })
+  const { stdin, stdout } = member.process
+  const results = createInterface({ input: stdout })[Symbol.asyncIterator]()
+  const send = (sql: string, timeout = 60_000) => stdin.write(`${JSON.stringify([sql, timeout])}\n`)
+  const run = Effect.fnUntraced(function*(sql: string, timeout?: number) {
+    send(sql, timeout)
+    const result = yield* Effect.promise(() => results.next())
+    // If the output has ended, `whileRunning` reports why.
+    return result.done ? yield* Effect.never : result.value
+  }, (effect) => member.whileRunning(effect))
   /** The running workers of this member's database. */
   const workers = Effect.sync(() =>
     execFileSync("ps", ["-Aww", "-o", "pid=,state=,args="], { encoding: "utf8" }).split("\n")
       .filter((line) => line.includes(join(directory, "n1.db")))
       .map((line) => ({ pid: Number.parseInt(line), isBusy: /^\s*\d+ R/.test(line) }))
   )
-  const until = (isDone: (all: Effect.Success<typeof workers>) => boolean) =>
-    Effect.repeat(workers, { until: isDone, schedule: Schedule.spaced(100) })
   yield* run("CREATE TABLE t (n)")
-  return { member, run, send, until, workers }
+  return { member, run, send, workers }
 })
 
 const gigabyte =
@@ -73,15 +67,15 @@ it.live(
         assert.strictEqual(yield* run(`INSERT INTO t VALUES ('${signal}')`), "[]")
         assert.strictEqual(yield* run(`SELECT count(*) FROM t WHERE n = '${signal}'`), "[[1]]")
       }
-      member.stdin.end()
-      assert.deepStrictEqual(yield* Effect.promise(() => once(member, "exit")), [0, null])
+      member.process.stdin.end()
+      assert.strictEqual(yield* member.exited, 0, member.output())
       assert.deepStrictEqual(yield* pids, [])
     }).pipe(Effect.scoped)
 )
 
 it.live("no worker outlives a SIGKILL of its node, even inside an endless statement", () =>
   Effect.gen(function*() {
-    const { member, run, send, until, workers } = yield* start
+    const { member, run, send, workers } = yield* start
     // If this test fails, the workers would run their statements forever.
     yield* Effect.addFinalizer(() =>
       Effect.map(workers, (all) => all.forEach(({ pid }) => process.kill(pid, "SIGKILL")))
@@ -89,9 +83,17 @@ it.live("no worker outlives a SIGKILL of its node, even inside an endless statem
     yield* run("SELECT 1")
     send(endless)
     send(`INSERT INTO t ${endless}`)
-    yield* Effect.replicateEffect(until((all) => all.filter(({ isBusy }) => isBusy).length === 2), 3)
-    member.kill("SIGKILL")
-    assert.isEmpty(yield* Effect.timeout(until(({ length }) => length === 0), "20 seconds"))
+    const areBusy = eventually("both workers are busy", workers, {
+      until: (all) => all.filter(({ isBusy }) => isBusy).length === 2,
+      every: 100
+    })
+    yield* member.whileRunning(Effect.replicateEffect(areBusy, 3))
+    member.process.kill("SIGKILL")
+    yield* eventually("no worker runs", workers, {
+      until: ({ length }) => length === 0,
+      every: 100,
+      within: "20 seconds"
+    })
   }).pipe(Effect.scoped))
 
 it("a worker gets no debugger flags or preloads, and keeps temporary files next to the database", () => {

@@ -6,6 +6,7 @@ import { execFile } from "node:child_process"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
+import { eventually } from "../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../test/fixtures/temporaryDirectory.ts"
 import { encode } from "../../../src/internal/statements/protocol/commandCodec.ts"
 import { pack } from "../../../src/internal/statements/protocol/packedCommands.ts"
@@ -71,10 +72,11 @@ it.live.each(["position = position + 2, log = 7", "term = 1 << 62", "position = 
       yield* run(`CREATE TRIGGER effect_raft_wrong AFTER INSERT ON effect_raft BEGIN ${update}; END`)
       yield* run(update)
       yield* Effect.exit(Effect.provideService(sql.withTransaction(sql.unsafe(endless)), Sql.StatementTimeout, 100))
-      yield* Effect.repeat(Effect.delay(raft.status, 50), {
-        until: ({ alarms = [] }) => alarms.some(({ kind }) => kind === "disk")
+      yield* eventually("n2 has a disk alarm", raft.status, {
+        until: ({ alarms = [] }) => alarms.some(({ kind }) => kind === "disk"),
+        every: 50
       })
-      yield* Effect.eventually(Effect.delay(Effect.sandbox(sql`SELECT n FROM t`), 100))
+      yield* eventually("n2 answers a query", Effect.sandbox(sql`SELECT n FROM t`), { every: 100 })
       yield* first.sql`INSERT INTO t VALUES (2)`
       assert.deepStrictEqual(yield* sql`SELECT n FROM t`.values, [[1], [2]])
       assert.strictEqual(yield* run("SELECT log FROM effect_raft"), diskId)

@@ -3,11 +3,12 @@ import * as Drizzle from "@effect-raft/sql/DrizzlePromise"
 import { describe, expect, it } from "@effect/vitest"
 import { drizzle } from "drizzle-orm/sqlite-proxy"
 import { migrate as migrateProxy } from "drizzle-orm/sqlite-proxy/migrator"
-import { Effect, Logger } from "effect"
+import { Effect } from "effect"
 import { SqlClient } from "effect/sql"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { backends } from "../../../backends.ts"
 
@@ -89,7 +90,7 @@ describe.each(backends)("Drizzle migrations on %s", (_, backend) => {
     const migrate = (files: Files) =>
       Effect.flatMap(folderOf(files), Drizzle.migrate).pipe(
         Effect.provideService(SqlClient.SqlClient, sql),
-        Effect.provide(Logger.layer([Logger.make(({ message }) => void warnings.push(String(message)))]))
+        Effect.provide(Logs.into(warnings))
       )
     return { sql, migrate, warnings, log: Effect.map(sql`SELECT * FROM log`.values, (rows) => rows.join("")) }
   })

@@ -3,10 +3,11 @@ import * as Sql from "@effect-raft/sql"
 import * as SqlQueue from "@effect-raft/sql/SqlQueue"
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
-import { Clock, Effect, Fiber, identity, Layer, Logger, Schema } from "effect"
+import { Clock, Effect, Fiber, identity, Layer, Schema } from "effect"
 import * as Work from "effect-raft/shared/Work"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import { Dispatcher, retryDelay } from "../../../../src/internal/client/queue/dispatcher.ts"
 import { DueWatcher } from "../../../../src/internal/client/queue/dueWatcher.ts"
 import { JobTable } from "../../../../src/internal/client/queue/jobTable.ts"
@@ -37,8 +38,7 @@ it.effect("a failed query for due jobs is repeated after the retry delay, with o
     const dispatcher = new Dispatcher({ isolation, pollInterval, queue, release, requestDue, shared, table })
     watcher.dispatchers.set(queue, dispatcher)
     const lines: Array<string> = []
-    const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
-    yield* Effect.forkChild(Effect.provide(Effect.raceFirst(watcher.run(), dispatcher.run()), logger))
+    yield* Effect.forkChild(Effect.provide(Effect.raceFirst(watcher.run(), dispatcher.run()), Logs.into(lines)))
 
     const { job } = yield* Effect.timeout(dispatcher.take(identity), 10 * retryDelay)
     assert.strictEqual(job.element, "7")

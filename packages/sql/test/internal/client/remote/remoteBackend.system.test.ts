@@ -6,6 +6,7 @@ import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
 import { HttpServerRequest } from "effect/http"
 import { Migrator, SqlClient } from "effect/sql"
 import { createServer } from "node:http"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { clientOf, serve } from "../../../route.ts"
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
@@ -89,10 +90,10 @@ describe("a remote client", () => {
     Effect.gen(function*() {
       const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
       const nodes = yield* Effect.forEach(members, ({ id }) => start(network, members, id), { concurrency: 3 })
-      const { leader } = yield* nodes[0]!.raft.status.pipe(
-        Effect.delay(50),
-        Effect.repeat({ until: ({ leader }) => leader !== undefined })
-      )
+      const { leader } = yield* eventually("there is a leader", nodes[0]!.raft.status, {
+        until: ({ leader }) => leader !== undefined,
+        every: 50
+      })
       const first = nodes.find(({ id }) => id === leader)!
       const others = nodes.filter((node) => node !== first)
       const sql = yield* clientOf({ urls: [first, ...others].map(({ url }) => url), requestTimeout: 10_000 })

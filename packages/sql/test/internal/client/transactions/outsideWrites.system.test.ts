@@ -2,11 +2,12 @@
 import * as Drizzle from "@effect-raft/sql/DrizzlePromise"
 import * as Kysely from "@effect-raft/sql/Kysely"
 import { describe, expect, it, vi } from "@effect/vitest"
-import { Effect, Logger, Queue } from "effect"
+import { Effect, Queue } from "effect"
 import { SqlClient } from "effect/sql"
 import { CompiledQuery } from "kysely"
 import { setTimeout } from "node:timers/promises"
 import { inspect } from "node:util"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import { track } from "../../../../src/internal/client/transactions/outsideWrites.ts"
 import { backends } from "../../../backends.ts"
 
@@ -102,7 +103,7 @@ describe.each(backends)("outside writes on %s", (_, backend) => {
     const lines: Array<string> = []
     const db = await Drizzle.make().pipe(
       Effect.provideService(SqlClient.SqlClient, sql),
-      Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])),
+      Effect.provide(Logs.into(lines)),
       Effect.runPromise
     )
     await db.transaction(async (tx) => [await db.all("SELECT 1"), await tx.transaction((inner) => inner.run(insert))])

@@ -1,9 +1,10 @@
 /** A database that is large enough for a comparison of pages, and ways in which one copy can differ. */
 import * as SqlOperator from "@effect-raft/sql/SqlOperator"
-import { Effect, Logger } from "effect"
+import { Effect } from "effect"
 import type { Operator } from "effect-raft"
 import { readFileSync, renameSync, writeFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 
 /** Samples cover only the ends of `t`. */
 export const create = `CREATE TABLE t (id INTEGER PRIMARY KEY, value, key) WITHOUT ROWID; CREATE INDEX i ON t (key);
@@ -38,13 +39,13 @@ export const compare = (operator: Operator.Connected, ...ids: readonly [string, 
 
 export const [byPages, byRows] = [/have equal pages/, /comparison of all rows has ended/] as const
 
-export const until = (holds: () => boolean) => Effect.repeat(Effect.sleep(50), { until: holds })
-
 /** Runs a test that can count its log lines. */
 export const withLogs = <A, E, R>(test: (count: (pattern: RegExp) => number) => Effect.Effect<A, E, R>) => {
   const lines: Array<string> = []
-  const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
-  return Effect.provide(Effect.scoped(test((pattern) => lines.filter((each) => pattern.test(each)).length)), logger)
+  return Effect.provide(
+    Effect.scoped(test((pattern) => lines.filter((each) => pattern.test(each)).length)),
+    Logs.into(lines)
+  )
 }
 
 /**

@@ -6,6 +6,7 @@ import { existsSync, readFileSync } from "node:fs"
 import { constants, getPriority } from "node:os"
 import { join } from "node:path"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { treeOf } from "../../../../../../test/fixtures/ProcessTree.ts"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { PageComparison } from "../../../../src/internal/member/divergence/pageComparison.ts"
@@ -85,8 +86,11 @@ it.live("the rows reveal a changed value, and the rebuilt member has equal pages
     const { sql } = yield* restartAfter(Large.changeValue)
     const [first, second, third] = yield* Large.compare(operator, ...ids)
     assert.deepStrictEqual([second === first, third === first], [true, false])
-    yield* Large.until(isRebuilt)
-    assert.deepStrictEqual(yield* Effect.eventually(sql`SELECT value FROM t WHERE id = 50`.values), [["value50"]])
+    yield* eventually("n3 is rebuilt", isRebuilt, { every: 50 })
+    assert.deepStrictEqual(
+      yield* eventually("the member answers a query", sql`SELECT value FROM t WHERE id = 50`.values),
+      [["value50"]]
+    )
     yield* Large.compareByPages(operator, count)
   })))
 
@@ -97,8 +101,8 @@ it.live("a member with equal rows and other pages finds its corrupt index", () =
     const query = sql`SELECT id FROM t WHERE key = 'key50'`.values
     assert.isEmpty(yield* query)
     yield* Large.compare(operator, "n3")
-    yield* Large.until(isRebuilt)
-    assert.deepStrictEqual(yield* Effect.eventually(query), [[50]])
+    yield* eventually("n3 is rebuilt", isRebuilt, { every: 50 })
+    assert.deepStrictEqual(yield* eventually("the member answers a query", query), [[50]])
     assert.isAbove(count(/n3.db is corrupt .*index i/), 0)
   })))
 
@@ -113,7 +117,7 @@ it.live("a member with another SQLite version and layout is compared by rows, an
       Layer.fresh,
       Layer.build
     )
-    yield* Large.until(() => count(/each write is checked/) > 0)
+    yield* eventually("each write is checked", () => count(/each write is checked/) > 0, { every: 50 })
     assert.lengthOf(new Set(yield* Large.compare(operator, ...ids)), 1)
     assert.strictEqual(count(Large.byPages), 0)
     yield* sql`VACUUM`
@@ -142,6 +146,6 @@ it.live("a digest covers the state at its note despite a VACUUM, and a replayed 
     const expected = yield* Effect.flatten(replica.capturePages!)
     const opening = ["pages open b", "pages open c"].map(encodeNote)
     assert.lengthOf(yield* apply(4, ...opening, write("INSERT INTO t VALUES (1)"), encodeV2({ kind: "vacuum" })), 4)
-    yield* Large.until(() => digests.length === 2)
+    yield* eventually("both digests are ready", () => digests.length === 2, { every: 50 })
     assert.deepStrictEqual(digests, [expected, expected])
   }).pipe(Effect.scoped))

@@ -8,6 +8,7 @@ import { readdirSync, renameSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { memberLayer } from "../../../memberLayer.ts"
 
@@ -24,7 +25,7 @@ const cluster = Effect.fnUntraced(function*(...ids: ReadonlyArray<string>) {
     )
     const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
     const [sql, raft] = [Context.get(services, SqlClient.SqlClient), Context.get(services, Raft.Raft)]
-    const rows = Effect.eventually(Effect.delay(sql`SELECT n FROM t`.values, 50))
+    const rows = eventually("the member answers a query", sql`SELECT n FROM t`.values, { every: 50 })
     return { sql, raft, file, rows, stop: Scope.close(scope, Exit.void) }
   })
   const nodes = yield* Effect.forEach(ids, start, { concurrency: 3 })
@@ -75,9 +76,10 @@ it.live("a tied member renames its database before a snapshot replaces it, and m
     const tied = nodes[1]!
     yield* nodes[2]!.stop
     execute(first.file)
-    yield* Effect.eventually(Effect.delay(tied.sql`INSERT INTO other VALUES (0)`, 50))
-    yield* Effect.repeat(Effect.delay(tied.raft.status, 50), {
-      until: ({ alarms = [] }) => alarms.some(({ kind }) => kind === "state")
+    yield* eventually("the member accepts a write", tied.sql`INSERT INTO other VALUES (0)`, { every: 50 })
+    yield* eventually("the member has a state alarm", tied.raft.status, {
+      until: ({ alarms = [] }) => alarms.some(({ kind }) => kind === "state"),
+      every: 50
     })
     for (const n of [1, 2, 3]) yield* tied.sql`INSERT INTO other VALUES (${n})`
     yield* Effect.all([first.rows, first.raft.snapshot, tied.stop])

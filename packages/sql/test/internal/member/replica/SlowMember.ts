@@ -1,10 +1,11 @@
 /** A member that runs a slow statement. The statement is endless, so each test decides when it ends. */
 import * as Sql from "@effect-raft/sql"
-import { Context, Effect, Layer, Schedule } from "effect"
+import { Context, Effect, Layer } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Operator, Raft, RaftConfig, Replicated } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { join } from "node:path"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { encodeV2, markUnsampled } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { command, request } from "../../../OneDatabase.ts"
@@ -47,7 +48,7 @@ export const start = Effect.fnUntraced(function*(isAlone: boolean) {
     const bytes = encodeV2(command(request(text)))
     markUnsampled(bytes)
     yield* Effect.forkScoped(Effect.exit(raft.propose(bytes)))
-    yield* Effect.repeat(raft.status, { until: ({ commit }) => commit > before, schedule: Schedule.spaced(1) })
+    yield* eventually("the command is committed", raft.status, { until: ({ commit }) => commit > before, every: 1 })
   })
   return { clients, log, operator, ready, sql }
 })

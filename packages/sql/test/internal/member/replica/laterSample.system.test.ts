@@ -7,14 +7,12 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { vi } from "vitest"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { LaterSample } from "../../../../src/internal/member/replica/laterSample.ts"
 import { SelfRepair } from "../../../../src/internal/member/replica/selfRepair.ts"
 import { decode, isSample, maySample } from "../../../../src/internal/statements/protocol/commandCodec.ts"
 import { clientOf, serve } from "../../../route.ts"
 import { cluster } from "../../../runaway.ts"
-
-const eventually = <E>(condition: Effect.Effect<boolean, E>) =>
-  Effect.repeat(Effect.delay(condition, 50), { until: (holds) => holds })
 
 it.live("no request's entry may take a sample, not even the first after a start", () =>
   Effect.gen(function*() {
@@ -61,8 +59,8 @@ it.live("a changed row is detected and repaired after one write to another table
       return run.call(this, node, false, diskBytes)
     })
     const { sql } = yield* start("n3")
-    yield* Effect.eventually(n1.sql`SELECT * FROM other`)
+    yield* eventually("n1 answers a query", n1.sql`SELECT * FROM other`)
     yield* n1.sql`INSERT INTO other VALUES (1)`
-    yield* eventually(Effect.sync(() => existsSync(`${file}-raft-replaced-1`)))
-    assert.deepStrictEqual(yield* Effect.eventually(Effect.delay(sql`SELECT n FROM t`, 50)), [{ n: 1 }])
+    yield* eventually("the member sets its file aside", () => existsSync(`${file}-raft-replaced-1`), { every: 50 })
+    assert.deepStrictEqual(yield* eventually("n3 answers a query", sql`SELECT n FROM t`, { every: 50 }), [{ n: 1 }])
   }).pipe(Effect.scoped))

@@ -7,6 +7,7 @@ import { SqlClient } from "effect/sql"
 import { cpSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { memberLayer } from "../../../memberLayer.ts"
 
@@ -24,7 +25,7 @@ it.live("it does not help to elect a leader that lacks the rows", () =>
       )
       const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
       const [sql, raft] = [Context.get(services, SqlClient.SqlClient), Context.get(services, Raft.Raft)]
-      const rows = Effect.eventually(Effect.delay(sql`SELECT n FROM t`.values, 50))
+      const rows = eventually("the member answers a query", sql`SELECT n FROM t`.values, { every: 50 })
       return { sql, raft, rows, stop: Scope.close(scope, Exit.void) }
     })
     const write = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, text: string) {

@@ -5,11 +5,10 @@ import { afterEach, assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber } from "effect"
 import { type Raft, Replicated } from "effect-raft"
 import { SqlClient } from "effect/sql"
-import { mkdtempDisposableSync } from "node:fs"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { vi } from "vitest"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { withPurpose } from "../../../../src/internal/client/connection/sqlClient.ts"
 import { SelfRepair } from "../../../../src/internal/member/replica/selfRepair.ts"
 import { SlowApply } from "../../../../src/internal/member/replica/slowApply.ts"
@@ -81,9 +80,7 @@ it.live("the scan after an external write ignores the statement timeout", () =>
         return extend.call(this, propose, timeout, isOverdue)(bytes)
       }
     })
-    const directory = mkdtempDisposableSync(join(tmpdir(), "internal-commands-"))
-    yield* Effect.addFinalizer(() => Effect.sync(() => directory.remove()))
-    const file = join(directory.path, "n1.db")
+    const file = join(yield* temporaryDirectory, "n1.db")
     const sql = yield* startMember({ file }, { requestTimeout: 30_000 })
     yield* Effect.andThen(sql`CREATE TABLE t (n)`, sql`SELECT * FROM t`)
     const other = new DatabaseSync(file, { timeout: 5000 })

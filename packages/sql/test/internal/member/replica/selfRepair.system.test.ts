@@ -5,12 +5,10 @@ import { MemoryNetwork, type Raft } from "effect-raft"
 import { existsSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { members, start } from "../../../nodes.ts"
 import { cluster } from "../../../runaway.ts"
-
-const eventually = <E>(condition: Effect.Effect<boolean, E>) =>
-  Effect.repeat(Effect.delay(condition, 100), { until: (holds) => holds })
 
 const hasNoAlarm = (nodes: ReadonlyArray<{ readonly raft: Raft.Raft["Service"] }>) =>
   Effect.map(
@@ -45,8 +43,9 @@ it.live("a modified database is set aside and rebuilt without a restart, althoug
     modify(join(directory, "n3.db"))
     yield* third.raft.snapshot
 
-    yield* eventually(Effect.map(sql`UPDATE t SET n = n + 1 WHERE id = 1`, () => existsSync(aside)))
-    yield* eventually(hasNoAlarm(nodes))
+    const update = Effect.orDie(sql`UPDATE t SET n = n + 1 WHERE id = 1`)
+    yield* eventually("n3 sets its file aside", update, { until: () => existsSync(aside), every: 100 })
+    yield* eventually("no member has an alarm", hasNoAlarm(nodes), { every: 100 })
     assert.deepStrictEqual(yield* third.sql`SELECT * FROM t`, yield* sql`SELECT * FROM t`)
     assert.strictEqual(valueIn(aside), 3)
   }).pipe(Effect.scoped))
@@ -63,8 +62,10 @@ it.live(
       yield* sql`SELECT * FROM t`
       modify(join(directory, "n3.db"), "DELETE FROM t WHERE id = 2")
       assert.strictEqual((yield* Effect.flip(sql`INSERT INTO t VALUES (2, 7)`)).reason._tag, "ConnectionError")
-      yield* eventually(Effect.sync(() => existsSync(join(directory, "n3.db-raft-replaced-1"))))
-      yield* eventually(hasNoAlarm(nodes))
+      yield* eventually("n3 sets its file aside", () => existsSync(join(directory, "n3.db-raft-replaced-1")), {
+        every: 100
+      })
+      yield* eventually("no member has an alarm", hasNoAlarm(nodes), { every: 100 })
       yield* sql`INSERT INTO t VALUES (3, 3)`
       yield* sql`SELECT * FROM t`
       // A harmless change. It comes last, because it starts a comparison of all rows, which could find the `DELETE`.
@@ -103,8 +104,12 @@ it.live.each(["files", "SQLite"] as const)(
       modify(file)
 
       const restarted = yield* start(directory, network, follower.id, log)
-      yield* eventually(Effect.sync(() => existsSync(`${file}-raft-replaced-1`)))
-      yield* eventually(hasNoAlarm([restarted, ...nodes.filter((node) => node !== follower)]))
+      yield* eventually("the follower sets its file aside", () => existsSync(`${file}-raft-replaced-1`), { every: 100 })
+      yield* eventually(
+        "no member has an alarm",
+        hasNoAlarm([restarted, ...nodes.filter((node) => node !== follower)]),
+        { every: 100 }
+      )
       assert.deepStrictEqual(yield* restarted.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
     }).pipe(Effect.scoped)
 )
@@ -122,10 +127,11 @@ it.live("a rebuild detects wrong rows in its source that no sample covers", () =
     yield* nodes[0]!.stop
     modify(fileOf("n1"))
     const wrong = yield* start(directory, network, "n1")
-    yield* Effect.eventually(wrong.sql`SELECT * FROM t`)
+    yield* eventually("n1 answers a query", wrong.sql`SELECT * FROM t`)
     rmSync(fileOf("n2"))
-    yield* eventually(
-      Effect.map(nodes[2]!.raft.status, ({ alarms = [] }) => alarms.some(({ kind }) => kind === "state"))
-    )
+    yield* eventually("n3 has a state alarm", nodes[2]!.raft.status, {
+      until: ({ alarms = [] }) => alarms.some(({ kind }) => kind === "state"),
+      every: 100
+    })
     assert.strictEqual(valueIn(fileOf("n3")), 2)
   }).pipe(Effect.scoped))

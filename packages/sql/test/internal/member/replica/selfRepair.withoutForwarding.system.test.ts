@@ -8,11 +8,9 @@ import { SqlClient } from "effect/sql"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import * as Sql from "../../../../src/index.ts"
-
-const eventually = <E>(condition: Effect.Effect<boolean, E>) =>
-  Effect.repeat(Effect.delay(condition, 100), { until: (holds) => holds })
 
 it.live.each([
   { size: 3, isOnline: true },
@@ -39,24 +37,27 @@ it.live.each([
     const nodes = yield* Effect.forEach(members, ({ id }) => start(id), { concurrency: size })
     const [{ raft, sql }, follower] = [nodes[0]!, nodes[1]!]
     // Samples cover only the ends of such a table.
-    yield* eventually(Effect.isSuccess(sql`CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, n) WITHOUT ROWID;
-      WITH RECURSIVE s(i) AS (SELECT -50 UNION ALL SELECT i + 1 FROM s WHERE i < 50) REPLACE INTO t SELECT i, i FROM s`))
+    const fill = sql`CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, n) WITHOUT ROWID;
+      WITH RECURSIVE s(i) AS (SELECT -50 UNION ALL SELECT i + 1 FROM s WHERE i < 50) REPLACE INTO t SELECT i, i FROM s`
+    yield* eventually("the table is filled", fill, { every: 100 })
     const { applied } = yield* raft.status
-    yield* eventually(Effect.map(follower.raft.status, (status) => status.applied >= applied))
+    yield* eventually("the follower has caught up", follower.raft.status, {
+      until: (status) => status.applied >= applied,
+      every: 100
+    })
     // A query brings the follower's file up to date.
-    yield* eventually(Effect.isSuccess(follower.sql`SELECT count(*) FROM t`))
+    yield* eventually("the follower answers a query", follower.sql`SELECT count(*) FROM t`, { every: 100 })
 
     if (!isOnline) yield* Scope.close(follower.scope, Exit.void)
     const other = new DatabaseSync(follower.file, { timeout: 5000 })
     other.exec(`UPDATE t SET n = 'wrong' WHERE id = ${isOnline ? 2 : 50}`)
     other.close()
-    if (isOnline) yield* eventually(Effect.isSuccess(sql`REPLACE INTO t VALUES (51, 51)`))
+    if (isOnline) yield* eventually("a write succeeds", sql`REPLACE INTO t VALUES (51, 51)`, { every: 100 })
     else yield* start("n2", follower.disk)
 
     // Two members have no majority to rebuild from.
-    yield* eventually(
-      size === 2
-        ? Effect.map(raft.status, ({ alarms = [] }) => alarms.some(({ kind }) => kind === "state"))
-        : Effect.sync(() => existsSync(`${follower.file}-raft-replaced-1`))
-    )
+    const isFound = size === 2
+      ? Effect.map(raft.status, ({ alarms = [] }) => alarms.some(({ kind }) => kind === "state"))
+      : Effect.sync(() => existsSync(`${follower.file}-raft-replaced-1`))
+    yield* eventually("the divergence is found", isFound, { every: 100 })
   }).pipe(Effect.scoped))

@@ -2,6 +2,7 @@
 import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer, Option, Schedule, type Scope } from "effect"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { query, slow, stale, start } from "./SlowMember.ts"
 
 type Step = Effect.Effect<unknown, unknown, Scope.Scope>
@@ -69,7 +70,8 @@ it.live.each([
       const script = Effect.all([ready, Deferred.succeed(isReady, undefined), stale(query(sql))])
       const results = yield* Effect.forkChild(Effect.timeout(script, "5 minutes"))
       yield* Deferred.await(isReady)
-      yield* Effect.retry(operator.node("n1").skipEntry!(slowEntry), Schedule.spaced(100))
+      const skip = operator.node("n1").skipEntry!(slowEntry)
+      yield* eventually("the slow entry is skipped", skip, { every: 100, within: "5 minutes" })
       assert.deepStrictEqual((yield* Fiber.join(results))[2], [{ n: backlog }])
     }).pipe(Effect.provideService(Sql.StatementTimeout, "5 minutes"), Effect.scoped)
 )

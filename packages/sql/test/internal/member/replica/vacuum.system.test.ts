@@ -1,13 +1,15 @@
 /** `VACUUM` returns space, and changes no row ID. */
 import * as Sql from "@effect-raft/sql"
 import { assert, it, vi } from "@effect/vitest"
-import { Effect, Layer, Logger, Stream } from "effect"
+import { Effect, Layer, Stream } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import fs, { readFileSync, statSync, writeFileSync } from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
+import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import * as Replica from "../../../../src/internal/member/replica/openReplica.ts"
 import * as Machine from "../../../../src/internal/member/replica/stateMachine.ts"
@@ -45,8 +47,9 @@ it.live(
       for (const { id, raft, sql } of nodes) {
         assert.deepStrictEqual(yield* sql.unsafe(rowIds), kept.slice(1))
         assert.isBelow(statSync(join(directory, `${id}.db`)).size, 100_000)
-        const { alarms = [] } = yield* Effect.repeat(Effect.delay(raft.status, 50), {
-          until: ({ snapshot }) => snapshot > 0
+        const { alarms = [] } = yield* eventually("the member has a snapshot", raft.status, {
+          until: ({ snapshot }) => snapshot > 0,
+          every: 50
         })
         assert.deepStrictEqual(alarms, [])
       }
@@ -68,7 +71,7 @@ it.live("no member vacuums while one lacks the space, and a large database annou
     yield* sql.withTransaction(sql`CREATE INDEX later ON docs (id)`)
     const announced = lines.flatMap((line) => /^(.*) makes SQL requests wait/.exec(line)?.[1] ?? [])
     assert.deepStrictEqual(announced.slice(-3), ["VACUUM", "VACUUM", "building an index"])
-  }).pipe(Effect.scoped, Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])))
+  }).pipe(Effect.scoped, Effect.provide(Logs.into(lines)))
 })
 
 it.live("a remote client vacuums an in-memory database, but not in a transaction or into a file", () =>

@@ -8,6 +8,7 @@ import { SqlClient } from "effect/sql"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { busyMachine } from "../../../../../../test/fixtures/busyMachine.ts"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { corruptLeaf, createDocs, hideRow } from "./corruption.ts"
 
@@ -50,7 +51,9 @@ const makeCluster = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, isMi
  */
 const createUnsampledDocs = `${createDocs}; UPDATE docs SET rowid = 1 << 50 WHERE id = 1200`
 
-const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.eventually(Effect.delay(Effect.sandbox(effect), 100))
+/** A query can also die while the member rebuilds its file. */
+const onceRebuilt = <A, E>(query: Effect.Effect<A, E>) =>
+  eventually("the rebuilt member answers", Effect.sandbox(query), { every: 100 })
 
 it.live(
   "a member rebuilds a corrupt file from another member, whether a query, a snapshot or a command meets it",
@@ -72,9 +75,12 @@ it.live(
           yield* Effect.andThen(third.sql`PRAGMA user_version = 1`, Effect.forkChild(third.raft.snapshot))
         }
         if (trigger === "command") yield* first.sql`UPDATE docs SET id = id + 1`
-        const alarms = yield* Effect.repeat(Effect.delay(third.alarms, 50), { until: (alarms) => alarms !== "" })
+        const alarms = yield* eventually("n3 has an alarm", third.alarms, {
+          until: (alarms) => alarms !== "",
+          every: 50
+        })
         assert.match(alarms, /^disk n3: .*n3.db is corrupt/)
-        assert.strictEqual(yield* eventually(third.count), 1200)
+        assert.strictEqual(yield* onceRebuilt(third.count), 1200)
         yield* third.sql`UPDATE docs SET body = body WHERE id = 7`
       }
       assert.deepStrictEqual(third.setAside(), ["n3.db-raft-replaced-2", "n3.db-raft-replaced-3"])
@@ -87,8 +93,11 @@ it.live("an idle member with other services rebuilds a deleted file without a re
     const [first, second] = yield* Effect.all([start("n1"), start("n2")], { concurrency: 2 })
     yield* Effect.andThen(first.sql.unsafe(createUnsampledDocs), second.count)
     fs.rmSync(second.file)
-    yield* Effect.repeat(Effect.delay(second.alarms, 50), { until: (alarms) => alarms.includes("deleted or replaced") })
-    assert.strictEqual(yield* eventually(second.report), 1200)
+    yield* eventually("the member reports the deleted file", second.alarms, {
+      until: (alarms) => alarms.includes("deleted or replaced"),
+      every: 50
+    })
+    assert.strictEqual(yield* onceRebuilt(second.report), 1200)
     yield* second.sql`INSERT INTO docs VALUES (0, '')`
     assert.strictEqual(yield* second.count, 1201)
   }).pipe(Effect.scoped))
@@ -100,8 +109,11 @@ it.live("an idle member finds a changed byte in its WAL, and rebuilds its file",
     yield* Effect.andThen(first.sql.unsafe(createUnsampledDocs), second.count)
     const wal = `${second.file}-wal`
     fs.writeFileSync(wal, fs.readFileSync(wal).subarray(0, 1000).fill(1, 999), { flag: "r+" })
-    yield* Effect.repeat(Effect.delay(second.alarms, 50), { until: (alarms) => alarms.includes("lost frames") })
-    assert.strictEqual(yield* eventually(second.count), 1200)
+    yield* eventually("the member reports the lost frames", second.alarms, {
+      until: (alarms) => alarms.includes("lost frames"),
+      every: 50
+    })
+    assert.strictEqual(yield* onceRebuilt(second.count), 1200)
   }).pipe(Effect.scoped))
 
 const changes: Record<string, (file: string, older: string) => void> = {
@@ -159,7 +171,7 @@ it.live(
       assert.match(yield* fourth.alarms, /^disk .*was corrupt when the node started/)
       assert.deepStrictEqual(fourth.setAside(), ["n1.db-raft-orphaned-1", "n1.db-raft-replaced-1"])
       const hasDatabase = ({ dataBytes = 0 }: { readonly dataBytes?: number }) => dataBytes > 3 * 1_200_000
-      yield* Effect.repeat(Effect.delay(fourth.raft.status, 100), { until: hasDatabase })
+      yield* eventually("the status counts the database", fourth.raft.status, { until: hasDatabase, every: 100 })
     }).pipe(Effect.scoped)
 )
 

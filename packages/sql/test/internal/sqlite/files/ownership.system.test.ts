@@ -10,6 +10,7 @@ import { SqlClient } from "effect/sql"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { eventually } from "../../../../../../test/fixtures/eventually.ts"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import type { OwnDatabase } from "../../../../src/internal/sqlite/files/inspectFile.ts"
 import { decide } from "../../../../src/internal/sqlite/files/ownership.ts"
@@ -160,7 +161,7 @@ it.live("after a disaster recovery, a database that is ahead of the log is set a
       const plan = LastResort.plan([yield* raft.summary])
       return typeof plan === "string" ? yield* Effect.fail(plan) : yield* raft.forceMembership(plan)
     })
-    const recovered = Effect.retry(Effect.delay(recover, 200), { times: 100 })
+    const recovered = eventually("the recovery succeeds", recover, { every: 200 })
     const counts = yield* run(directory, Effect.andThen(recovered, Effect.all([count, inserts[0]!, count])))
     assert.deepStrictEqual(counts, [[{ n: 5 }], [], [{ n: 6 }]])
     const kept = new DatabaseSync(join(directory, "app.db-raft-orphaned-1"))
