@@ -1,14 +1,14 @@
 /** Tests the contents of packages built from git. */
 import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { cpSync, mkdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../../test/fixtures/temporaryDirectory.ts"
 import { copyPackage } from "./packages.ts"
 
-it("a package built from git has its commit in the version that nodes report", () => {
-  const directory = mkdtempSync(join(tmpdir(), "packages-"))
-  try {
+it.effect("a package built from git has its commit in the version that nodes report", () =>
+  Effect.map(temporaryDirectory, (directory) => {
     const [source, target] = [join(directory, "raft"), join(directory, "copy")]
     const git = (...args: ReadonlyArray<string>) =>
       execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test", ...args], { cwd: source, encoding: "utf8" })
@@ -28,7 +28,4 @@ it("a package built from git has its commit in the version that nodes report", (
     git("commit", "--quiet", "--allow-empty", "--message", "first")
     copyPackage(source, target)
     assert.strictEqual(releaseIn(target), `${version}+${git("rev-parse", "HEAD").slice(0, 7)}`)
-  } finally {
-    rmSync(directory, { recursive: true, force: true })
-  }
-})
+  }))

@@ -1,9 +1,10 @@
 /** Tests the torture runner's seeds, reports and totals. */
 import { assert, describe, it } from "@effect/vitest"
-import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { Effect } from "effect"
+import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
+import { temporaryDirectory } from "../../test/fixtures/temporaryDirectory.ts"
 import * as Torture from "../torture.ts"
 
 const root = fileURLToPath(new URL("../../", import.meta.url))
@@ -53,17 +54,16 @@ describe("torture", () => {
     assert.strictEqual(Torture.resultOf(job, 1, report("passed")).failures.length, 1)
   })
 
-  it("records a failure with its seed and commit, and keeps it through later runs", ({ onTestFinished }) => {
-    const folder = mkdtempSync(join(tmpdir(), "torture-"))
-    onTestFinished(() => rmSync(folder, { recursive: true }))
-    const file = join(folder, "torture.json")
+  it.effect("records a failure with its seed and commit, and keeps it through later runs", () =>
+    Effect.map(temporaryDirectory, (folder) => {
+      const file = join(folder, "torture.json")
 
-    Torture.record(file, "first", "walks", 0, Torture.resultOf(job, 1, report("failed")))
-    Torture.record(file, "second", "walks", 0, Torture.resultOf(job, 0, report("passed")))
+      Torture.record(file, "first", "walks", 0, Torture.resultOf(job, 1, report("failed")))
+      Torture.record(file, "second", "walks", 0, Torture.resultOf(job, 0, report("passed")))
 
-    const { failures }: Torture.Recorded = JSON.parse(readFileSync(file, "utf8"))
-    assert.deepStrictEqual(failures, [{ suite: "walks", seed: 7, commit: "first", test: "a walk" }])
-  })
+      const { failures }: Torture.Recorded = JSON.parse(readFileSync(file, "utf8"))
+      assert.deepStrictEqual(failures, [{ suite: "walks", seed: 7, commit: "first", test: "a walk" }])
+    }))
 
   it("adds each run and its counters to the previous totals", () => {
     const before = { hours: 1, failed: 0, runs: { walks: 1 }, counts: { walks: { steps: 10 } } }

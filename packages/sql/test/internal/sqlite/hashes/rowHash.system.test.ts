@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { SqliteConnection } from "../../../../src/internal/sqlite/connection/sqliteConnection.ts"
@@ -14,6 +14,7 @@ const source = (path: string) => JSON.stringify(new URL(`../../../../src/interna
 
 const program = `
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { SqliteConnection } from ${source("sqlite/connection/sqliteConnection.ts")}
 import { RowHash } from ${source("sqlite/hashes/rowHash.ts")}
 const database = new DatabaseSync(":memory:")
@@ -27,19 +28,18 @@ it("hashes a table whose rows do not fit in the heap, with the result of older v
   assert.strictEqual(stdout.trim(), "4f121d3d0ed22558", stderr)
 })
 
-it("hashes the rows in the file, and not those in the page cache", ({ onTestFinished }) => {
-  const folder = mkdtempSync(join(tmpdir(), "effect-raft-"))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  const file = join(folder, "app.db")
-  using database = new DatabaseSync(file)
-  database.exec("PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT 'right' AS a; PRAGMA wal_checkpoint(TRUNCATE)")
-  const rows = new RowHash(new SqliteConnection(database))
-  database.exec("BEGIN IMMEDIATE")
-  const before = rows.ofDatabase()
-  assert.strictEqual(rows.ofDatabase(), before)
-  writeFileSync(file, readFileSync(file, "latin1").replace("right", "wrong"), { encoding: "latin1", flag: "r+" })
-  assert.notStrictEqual(rows.ofDatabase(), before)
-})
+it.effect("hashes the rows in the file, and not those in the page cache", () =>
+  Effect.map(temporaryDirectory, (folder) => {
+    const file = join(folder, "app.db")
+    using database = new DatabaseSync(file)
+    database.exec("PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT 'right' AS a; PRAGMA wal_checkpoint(TRUNCATE)")
+    const rows = new RowHash(new SqliteConnection(database))
+    database.exec("BEGIN IMMEDIATE")
+    const before = rows.ofDatabase()
+    assert.strictEqual(rows.ofDatabase(), before)
+    writeFileSync(file, readFileSync(file, "latin1").replace("right", "wrong"), { encoding: "latin1", flag: "r+" })
+    assert.notStrictEqual(rows.ofDatabase(), before)
+  }))
 
 it("hashes the rows of an R*Tree table since format version 4", () => {
   const hashOf = (version: 2 | 4, b: number) => {
@@ -76,16 +76,18 @@ it("buffering the rows of a checked command does not change their hash", () => {
   assert.strictEqual(hashes[1], hashes[0])
 })
 
-it("hashes a WITHOUT ROWID table itself, and not a covering index", ({ onTestFinished }) => {
-  const folder = mkdtempSync(join(tmpdir(), "effect-raft-"))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  const file = join(folder, "app.db")
-  using database = new DatabaseSync(file)
-  database.exec(`CREATE TABLE t (a TEXT, b TEXT, PRIMARY KEY (a, b)) WITHOUT ROWID; CREATE INDEX i ON t (b);
+it.effect("hashes a WITHOUT ROWID table itself, and not a covering index", () =>
+  Effect.map(temporaryDirectory, (folder) => {
+    const file = join(folder, "app.db")
+    using database = new DatabaseSync(file)
+    database.exec(`CREATE TABLE t (a TEXT, b TEXT, PRIMARY KEY (a, b)) WITHOUT ROWID; CREATE INDEX i ON t (b);
     CREATE TABLE u (id INTEGER PRIMARY KEY) WITHOUT ROWID; CREATE TABLE v (a UNIQUE, PRIMARY KEY (a)) WITHOUT ROWID;
     INSERT INTO t VALUES ('ann', 'right')`)
-  const rows = new RowHash(new SqliteConnection(database))
-  const before = rows.ofDatabase()
-  writeFileSync(file, readFileSync(file, "latin1").replace("annright", "annwrong"), { encoding: "latin1", flag: "r+" })
-  assert.notStrictEqual(rows.ofDatabase(), before)
-})
+    const rows = new RowHash(new SqliteConnection(database))
+    const before = rows.ofDatabase()
+    writeFileSync(file, readFileSync(file, "latin1").replace("annright", "annwrong"), {
+      encoding: "latin1",
+      flag: "r+"
+    })
+    assert.notStrictEqual(rows.ofDatabase(), before)
+  }))
