@@ -12,12 +12,7 @@ const launch = { node: ["--import", fileURLToPath(new URL("./clockStep.ts", impo
 /** Triggers a node's next clock step and waits until the node has logged step `number`. */
 const step = Effect.fnUntraced(function*(cluster: KvCluster, id: string, number: number) {
   yield* cluster.send(id, "SIGUSR2")
-  const isSet = () =>
-    cluster.stderr.some((line) => line.startsWith(`${id}: `) && line.includes(`clock step ${number}:`))
-  yield* Effect.orDie(Effect.retry(
-    Effect.suspend(() => isSet() ? Effect.void : Effect.fail("not yet")),
-    Leadership.retrySchedule
-  ))
+  yield* cluster.awaitStderr(id, `clock step ${number}:`)
 })
 
 /**

@@ -60,16 +60,6 @@ const spaceLimitOf = Effect.fnUntraced(function*(cluster: KvCluster) {
 const fill = (cluster: KvCluster) =>
   Effect.forever(Leadership.write(cluster, "filler", "x".repeat(8 * 1024)), { disableYield: true })
 
-/** Waits until the node has logged its low disk space warning. */
-const awaitWarning = (cluster: KvCluster, id: string) =>
-  Effect.eventually(
-    Effect.suspend(() =>
-      cluster.stderr.some((line) => line.startsWith(`${id}: `) && line.includes("the disk is almost full"))
-        ? Effect.void
-        : Effect.delay(Effect.fail("not yet"), 100)
-    )
-  )
-
 it.live(
   "a node with a full disk stops, logs the cause, and recovers once space is freed",
   () =>
@@ -86,7 +76,7 @@ it.live(
         yield* start(full)
         yield* Leadership.caughtUp(cluster, full)
         // A file size limit does not reduce the reported free space, so it causes no warning.
-        if (error === "ENOSPC") yield* awaitWarning(cluster, full)
+        if (error === "ENOSPC") yield* cluster.awaitStderr(full, "the disk is almost full")
         if (role === "leader") yield* cluster.atLeader("/admin/transfer", "POST", { to: full })
         const filling = yield* Effect.forkChild(fill(cluster))
         const code = yield* Effect.orDie(Effect.timeout(cluster.awaitExit(full), "2 minutes"))

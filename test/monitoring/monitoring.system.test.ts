@@ -3,14 +3,15 @@
  * installed (Debian package `prometheus`).
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Schedule, Schema } from "effect"
-import { spawn, spawnSync } from "node:child_process"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { Effect, Schema } from "effect"
+import { spawnSync } from "node:child_process"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { busyMachine } from "../fixtures/busyMachine.ts"
+import * as Child from "../fixtures/Child.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { printed } from "./allMetrics.ts"
 
 const docs = join(import.meta.dirname, "../../docs")
@@ -52,11 +53,6 @@ const run = (program: string, args: ReadonlyArray<string>, input = "") => {
 const isInstalled = run("promtool", ["--version"]).exists && run("prometheus", ["--version"]).exists
 const unless = isInstalled ? "" : " (skipped: Debian's package `prometheus` is not installed)"
 
-const temporary = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "monitoring-"))),
-  (directory) => Effect.sync(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
-)
-
 describe.runIf(isInstalled)(`promtool${unless}`, () => {
   const accepts = (args: ReadonlyArray<string>, input?: string) => {
     const { output, status } = run("promtool", args, input)
@@ -76,7 +72,7 @@ describe.runIf(isInstalled)(`promtool${unless}`, () => {
   it.effect("accepts the exported metrics", () => Effect.map(printed, (text) => accepts(["check", "metrics"], text)))
 
   it.effect("accepts the dashboard's queries", () =>
-    Effect.map(temporary, (directory) => {
+    Effect.map(temporaryDirectory, (directory) => {
       const queries = namesIn(dashboard, /"expr": ("(?:[^"\\]|\\.)*")/g)
         .map((query) => query.replaceAll("$__rate_interval", "1m"))
       assert.isAbove(queries.length, 10)
@@ -101,7 +97,7 @@ describe.runIf(isInstalled)(`Prometheus${unless}`, () => {
   it.live("fires an alert when a node is killed, and none before", () =>
     Effect.gen(function*() {
       const cluster = yield* KvCluster.make
-      const directory = yield* temporary
+      const directory = yield* temporaryDirectory
       const [port = 0] = yield* freePorts(1)
       yield* cluster.startAll({ shell: `export RAFT_electionTimeout=${busyMachine.electionTimeout}` })
       const { id: leader } = yield* cluster.leader
@@ -120,16 +116,9 @@ scrape_configs: [{ job_name: raft, static_configs: [{ targets: ${targets} }] }]`
         `--storage.tsdb.path=${join(directory, "data")}`,
         `--web.listen-address=127.0.0.1:${port}`
       ]
-      yield* Effect.acquireRelease(
-        Effect.sync(() => spawn("prometheus", args, { stdio: "ignore" })),
-        (prometheus) =>
-          Effect.callback<void>((resume) => {
-            prometheus.once("exit", () => resume(Effect.void)).kill("SIGKILL")
-          })
-      )
+      const prometheus = yield* Child.start("prometheus", args)
       const query = (path: string) =>
         Effect.tryPromise(async () => (await fetch(`http://127.0.0.1:${port}/api/v1/${path}`)).json())
-      const retrySchedule = Schedule.upTo(Schedule.spaced("200 millis"), { duration: "60 seconds" })
       const firing = Effect.flatMap(query("alerts"), Schema.decodeUnknownEffect(Alerts)).pipe(
         Effect.map(({ data }) => data.alerts.filter(({ state }) => state === "firing").map(({ labels }) => labels))
       )
@@ -137,14 +126,20 @@ scrape_configs: [{ job_name: raft, static_configs: [{ targets: ${targets} }] }]`
         query("query?query=count(effect_raft_has_leader==1)"),
         (found) => JSON.stringify(found)
       )
-      yield* Effect.repeat(Effect.retry(scraped, retrySchedule), {
-        until: (found) => found.includes("\"3\""),
-        schedule: retrySchedule
-      })
+      yield* prometheus.whileRunning(
+        cluster.eventually("Prometheus has scraped three nodes with a leader", scraped, {
+          until: (found) => found.includes("\"3\""),
+          every: 200
+        })
+      )
       assert.deepStrictEqual(yield* firing, [])
 
       yield* cluster.stop(cluster.otherThan(leader).id, "SIGKILL")
-      const [alarm] = yield* Effect.repeat(firing, { until: (all) => all.length > 0, schedule: retrySchedule })
+      const [alarm] = yield* cluster.eventually("an alert fires", Effect.orDie(firing), {
+        until: (all) => all.length > 0,
+        every: 200,
+        within: "60 seconds"
+      })
       assert.deepStrictEqual(alarm, {
         alertname: "RaftMemberIsLost",
         cluster: "kv",

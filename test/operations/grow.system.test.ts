@@ -1,19 +1,16 @@
 /** Tests membership changes under load, with real processes. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
+import { Console, Effect } from "effect"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Workload from "../fixtures/Workload.ts"
 
 const ids = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"]
 
-/** Retries `attempt` for 30 seconds. A failure includes the leader's explanation and the output of all nodes. */
-const eventually = <E>(cluster: KvCluster, goal: string, attempt: Effect.Effect<unknown, E>) =>
-  attempt.pipe(
-    Effect.retry(Schedule.upTo(Schedule.spaced("50 millis"), { duration: "30 seconds" })),
-    Effect.catch(Effect.fnUntraced(function*(cause) {
-      const { body } = yield* cluster.atLeader("/admin/explain", "GET")
-      return yield* Effect.die(new Error(`expected ${goal}\n${body}\n${cluster.stderr.join("")}`, { cause }))
-    }))
+/** Waits for a membership change. A failure prints the leader's explanation. */
+const awaitChange = <E>(cluster: KvCluster, description: string, attempt: Effect.Effect<unknown, E>) =>
+  Effect.tapDefect(
+    cluster.eventually(description, attempt, { every: 50 }),
+    () => Effect.flatMap(cluster.atLeader("/admin/explain", "GET"), ({ body }) => Console.error(body))
   )
 
 /** Starts a node and makes it a voter. */
@@ -25,14 +22,14 @@ const add = Effect.fnUntraced(function*(cluster: KvCluster, id: string) {
     Effect.flatMap(({ http }) => cluster.request(http, "/admin/members", { method: "POST", body })),
     Effect.filterOrFail(({ status }) => status === 200, (response) => response)
   )
-  yield* eventually(cluster, `${id} to be added`, request)
-  yield* eventually(cluster, `${id} to vote`, Effect.filterOrFail(voters(cluster), (all) => all.includes(id)))
+  yield* awaitChange(cluster, `${id} is added`, request)
+  yield* awaitChange(cluster, `${id} votes`, Effect.filterOrFail(voters(cluster), (all) => all.includes(id)))
 })
 
 /** Removes a node, whatever its role, and stops it. */
 const remove = Effect.fnUntraced(function*(cluster: KvCluster, id: string) {
   yield* cluster.atLeader(`/admin/members/${id}`, "DELETE")
-  yield* eventually(cluster, `${id} to leave`, Effect.filterOrFail(membersOf(cluster), (all) => !all.includes(id)))
+  yield* awaitChange(cluster, `${id} has left`, Effect.filterOrFail(membersOf(cluster), (all) => !all.includes(id)))
   yield* cluster.stop(id, "SIGTERM")
 })
 

@@ -2,7 +2,7 @@
 import { Program } from "@effect-raft/cli"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
+import { Effect } from "effect"
 import { TestConsole } from "effect/testing"
 import { execFile } from "node:child_process"
 import { randomBytes } from "node:crypto"
@@ -98,9 +98,9 @@ const kill = (...ids: ReadonlyArray<string>) => ({ cluster }: Fixture) =>
 const loseQuorum = (fixture: Fixture) =>
   Effect.andThen(
     kill("n2", "n4", "n6")(fixture),
-    Effect.repeat(fixture.cluster.status("n1"), {
+    fixture.cluster.eventually("n1 has no leader", Effect.orDie(fixture.cluster.status("n1")), {
       until: ({ leader }) => leader === null,
-      schedule: Schedule.spaced("50 millis")
+      every: 50
     })
   )
 
@@ -156,6 +156,7 @@ it.live(
       const { cluster, flags, folder, moved } = fixture
       for (const id of ["n1", "n2", "n3"]) yield* cluster.start(id, { flags })
       yield* forward(moved, cluster.nodeOf("n2").raft)
+      yield* cluster.leader
       // On a busy machine the first leader may be deposed before it commits anything.
       assert.strictEqual(yield* Program.run(argumentsOf(fixture, "effect-raft wait --all")), 0)
       for (const [command, { before, code = 0, output }] of steps) {

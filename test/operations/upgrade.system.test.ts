@@ -2,7 +2,7 @@
 import { FrameDecoder } from "@effect-raft/transport/Frame"
 import * as Handshake from "@effect-raft/transport/Handshake"
 import { assert, it } from "@effect/vitest"
-import { Effect, Result, Schedule } from "effect"
+import { Effect, Result } from "effect"
 import { connect } from "node:net"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Leadership from "../fixtures/Leadership.ts"
@@ -36,7 +36,7 @@ const protocolsOf = (cluster: KvCluster, id: string) =>
       past: { origin: 0, founders: 0 }
     }))
     return Effect.sync(() => void socket.destroy())
-  }).pipe(Effect.retry(Schedule.upTo(Schedule.spaced("50 millis"), { duration: "30 seconds" })), Effect.orDie)
+  })
 
 /** Large enough to be fragmented if both sides support that. */
 const large = "x".repeat(200_000)
@@ -58,7 +58,8 @@ it.live(
           yield* Workload.progress(clients, 20)
           yield* cluster.stop(id, "SIGTERM")
           yield* cluster.start(id, flagsFor(protocol))
-          assert.deepStrictEqual(yield* protocolsOf(cluster, id), { oldest, newest: protocol })
+          const offered = yield* cluster.eventually(`${id} sends its hello`, protocolsOf(cluster, id), { every: 50 })
+          assert.deepStrictEqual(offered, { oldest, newest: protocol })
           // The cluster has mixed protocol versions here, and large entries must replicate between all of them.
           yield* Leadership.write(cluster, `large-${protocol}-${id}`, large)
           yield* Workload.progress(clients, 20)

@@ -1,16 +1,14 @@
 /** Tests a cluster with one node each on Node.js, Bun and Deno, and the shutdown on Bun and Deno. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
-import { spawn } from "node:child_process"
-import { once } from "node:events"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { onTestFinished } from "vitest"
 import { Authority } from "../../packages/transport/test/Certificates.ts"
+import * as Child from "../fixtures/Child.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Leadership from "../fixtures/Leadership.ts"
 import { programOf } from "../fixtures/programs.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import * as Mixed from "../upgrade/MixedClients.ts"
 import * as Binaries from "./binaries.ts"
 
@@ -29,10 +27,10 @@ const formCluster = (launches: Launches) =>
     const cluster = yield* KvCluster.three({ name: "counts" })
     for (const [id, launch] of Object.entries(launches)) yield* cluster.start(id, launch)
     const { clients, stopClients } = yield* Mixed.start(cluster, { current: Mixed.current.service })
-    yield* Mixed.progress(clients)
+    yield* Mixed.progress(cluster, clients)
     for (const [id, signal] of steps) {
       yield* cluster.stop(id, signal)
-      yield* Mixed.progress(clients)
+      yield* Mixed.progress(cluster, clients)
       yield* cluster.start(id, launches[id])
       yield* Leadership.caughtUp(cluster, id)
     }
@@ -41,20 +39,16 @@ const formCluster = (launches: Launches) =>
   }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
 
 /** A directory with a certificate for each node. */
-const certificates = Effect.acquireRelease(
-  Effect.sync(() => {
-    const directory = mkdtempSync(join(tmpdir(), "certificates-"))
-    const authority = new Authority("test")
-    writeFileSync(join(directory, "authority.pem"), authority.certificate)
-    for (const name of ["n1", "n2", "n3"]) {
-      const { certificate, key } = authority.issue({ name })
-      writeFileSync(join(directory, `${name}.pem`), certificate)
-      writeFileSync(join(directory, `${name}.key`), key)
-    }
-    return directory
-  }),
-  (directory) => Effect.sync(() => rmSync(directory, { recursive: true }))
-)
+const certificates = Effect.map(temporaryDirectory, (directory) => {
+  const authority = new Authority("test")
+  writeFileSync(join(directory, "authority.pem"), authority.certificate)
+  for (const name of ["n1", "n2", "n3"]) {
+    const { certificate, key } = authority.issue({ name })
+    writeFileSync(join(directory, `${name}.pem`), certificate)
+    writeFileSync(join(directory, `${name}.key`), key)
+  }
+  return directory
+})
 
 const { clients, Counts } = Mixed.current.service
 
@@ -66,9 +60,9 @@ const connectWithTls = (launches: Launches) =>
     for (const [id, launch] of Object.entries(launches)) yield* cluster.start(id, { ...launch, flags })
     for (const node of cluster.nodes) {
       const count = Effect.flatMap(Counts, (counts) => counts.Add({ client: node.id, number: 1 }))
-      yield* Effect.provide(count, clients.clientHttp([Counts], [node])).pipe(
-        Effect.retry(Leadership.retrySchedule),
-        Effect.tapError(() => Effect.sync(() => console.error(cluster.stderr.join(""))))
+      yield* cluster.eventually(
+        `${node.id} accepts a command`,
+        Effect.provide(count, clients.clientHttp([Counts], [node]))
       )
     }
     yield* Mixed.convergedState(cluster)
@@ -86,20 +80,19 @@ describe("nodes on Node, Bun and Deno", () => {
 })
 
 describe.each([["Bun", bun, []], ["Deno", deno, ["run", "-A"]]])("on %s", (_, executable, flags) => {
-  it.each(["SIGTERM", "SIGINT"] as const)("the first %s disposes a runtime and ends the process", async (signal) => {
-    const cwd = mkdtempSync(join(tmpdir(), "signal-"))
-    onTestFinished(() => rmSync(cwd, { recursive: true }))
-    const child = spawn(executable, [...flags, programOf("piped"), "runtime"], {
-      cwd,
-      env: { ...process.env, RAFT_ID: "n1", RAFT_MEMBERS: "n1=unix:n1.sock" },
-      timeout: 30_000,
-      killSignal: "SIGKILL"
-    })
-    let log = ""
-    for (const output of [child.stdout, child.stderr]) {
-      output.on("data", (text) => /^ready$/m.test(log += text) && !child.killed && child.kill(signal))
-    }
-    const [code, endedBy] = await once(child, "close")
-    assert.deepStrictEqual([log.includes("released"), code ?? endedBy], [true, signal], log)
-  })
+  it.live.each(["SIGTERM", "SIGINT"] as const)(
+    "the first %s disposes a runtime and ends the process",
+    (signal) =>
+      Effect.gen(function*() {
+        const child = yield* Child.start(executable, [...flags, programOf("piped"), "runtime"], {
+          cwd: yield* temporaryDirectory,
+          env: { ...process.env, RAFT_ID: "n1", RAFT_MEMBERS: "n1=unix:n1.sock" },
+          timeout: 30_000,
+          killSignal: "SIGKILL"
+        })
+        yield* child.awaitOutput(/^ready$/m)
+        const ending = yield* child.stop(signal)
+        assert.deepStrictEqual([child.output().includes("released"), ending], [true, signal], child.output())
+      })
+  )
 })

@@ -5,7 +5,7 @@ import { assert } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
-import { type KvCluster, waitTimeout } from "../fixtures/KvCluster.ts"
+import type { KvCluster } from "../fixtures/KvCluster.ts"
 import { programOf } from "../fixtures/programs.ts"
 import { bundleProgram } from "../released/bundleProgram.ts"
 import { importProgram, type Release } from "../released/Release.ts"
@@ -64,13 +64,10 @@ export const start = Effect.fnUntraced(function*(
 })
 
 /** Waits until each client has ten more acknowledged commands. */
-export const progress = Effect.fnUntraced(function*(clients: ReadonlyArray<Client>) {
+export const progress = Effect.fnUntraced(function*(cluster: KvCluster, clients: ReadonlyArray<Client>) {
   const goals = clients.map((client) => ({ client, goal: client.acknowledged.length + 10 }))
-  const late = () => goals.filter(({ client, goal }) => client.acknowledged.length < goal)
-  yield* Effect.timeoutOrElse(Effect.repeat(Effect.sleep(10), { while: () => late().length > 0 }), {
-    duration: waitTimeout,
-    orElse: () => Effect.die(`no progress: ${late().map(({ client }) => client.name)}`)
-  })
+  const late = () => goals.flatMap(({ client, goal }) => client.acknowledged.length < goal ? [client.name] : [])
+  yield* cluster.eventually("no client is late", late, { until: (names) => names.length === 0, every: 10 })
 })
 
 const stateOf = (node: KvCluster["nodes"][number]) =>

@@ -71,10 +71,10 @@ for (const release of partners) {
         [release]: released.service,
         current: current.service
       })
-      yield* Mixed.progress(clients)
+      yield* Mixed.progress(cluster, clients)
       for (const step of steps) {
         yield* execute(cluster, released, versions, step)
-        yield* Mixed.progress(clients)
+        yield* Mixed.progress(cluster, clients)
       }
       yield* stopClients
 

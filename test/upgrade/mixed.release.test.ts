@@ -50,13 +50,13 @@ it.live("clients and nodes of all versions interoperate during an upgrade and a 
     const cluster = yield* KvCluster.three({ name: "counts" })
     yield* cluster.startAll(first.launch)
     const { clients, stopClients } = yield* Mixed.start(cluster, versions)
-    yield* Mixed.progress(clients)
+    yield* Mixed.progress(cluster, clients)
 
     for (const [id, { launch }] of steps) {
       yield* cluster.stop(id, "SIGTERM")
       yield* cluster.start(id, launch)
       yield* Leadership.caughtUp(cluster, id)
-      yield* Mixed.progress(clients)
+      yield* Mixed.progress(cluster, clients)
     }
     yield* stopClients
 
@@ -71,7 +71,7 @@ it.live("a command that some member does not support fails for all clients, and 
     yield* cluster.start("n3", current.launch)
     yield* cluster.start("n2", { ...current.launch, flags: ["--next"] })
     const { clients, stopClients } = yield* Mixed.start(cluster, versions)
-    yield* Mixed.progress(clients)
+    yield* Mixed.progress(cluster, clients)
     assert.deepStrictEqual(yield* sendNextCommands(cluster), [["Unknown"], ["Busy"], ["Busy"]])
 
     // A node of this old version has no admission check, so the leader performs it.
@@ -80,7 +80,7 @@ it.live("a command that some member does not support fails for all clients, and 
     yield* Leadership.caughtUp(cluster, "n2")
     const [, , ofCurrent = []] = yield* sendNextCommands(cluster)
     assert.includeMembers(["Busy", "Unknown"], [...ofCurrent])
-    yield* Mixed.progress(clients)
+    yield* Mixed.progress(cluster, clients)
     yield* stopClients
 
     assert.notProperty(yield* Mixed.convergedState(cluster), "next")
