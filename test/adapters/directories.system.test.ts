@@ -3,13 +3,14 @@ import { Backup, Restoration } from "@effect-raft/storage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import * as Stores from "@effect-raft/stores"
 import { assert, describe, it } from "@effect/vitest"
-import { ConfigProvider, Effect, Layer, Logger } from "effect"
+import { ConfigProvider, Effect, Layer } from "effect"
 import { MemoryStorage, Raft, RaftConfig } from "effect-raft"
 import type { Storage, StorageError } from "effect-raft/Storage"
 import { globSync } from "node:fs"
 import { join } from "node:path"
 import { busyMachine } from "../fixtures/busyMachine.ts"
 import { sampleOf } from "../fixtures/completeRun.ts"
+import * as Logs from "../fixtures/Logs.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { type Constructor, nodeLayer } from "../upgrade/raftNode/nodeLayer.ts"
 import { after, migrate, services, totals, visit } from "./App.ts"
@@ -25,12 +26,11 @@ const layoutOf = (cwd: string) => globSync(["{app.db,node.db,custom-storage.txt,
 
 /** Starts a sole node, counts a visit, and takes a snapshot. */
 const visitWith = Effect.fnUntraced(function*(constructor: Constructor, { directory, env, storage }: Site) {
-  const errors: Array<unknown> = []
-  const logger = Logger.make(({ logLevel, message }) => logLevel === "Error" && errors.push(message))
+  const errors: Array<string> = []
   const node = nodeLayer(constructor, services, { directory, migrate, exitOnFatal: false, ...storage && { storage } })
   const context = yield* Layer.build(Layer.provide(Layer.provideMerge(Stores.layerStores(), node), [
     RaftConfig.layer(busyMachine),
-    Logger.layer([logger]),
+    Logs.into(errors, "Error"),
     ConfigProvider.layer(ConfigProvider.fromEnv({ env }))
   ]))
   return yield* Effect.gen(function*() {

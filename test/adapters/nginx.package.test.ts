@@ -1,7 +1,6 @@
 /** Runs the WebSocket example on the installed tarballs, behind the nginx configuration in its README. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { once } from "node:events"
 import { cpSync, existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { freePorts } from "../fixtures/freePorts.ts"
@@ -34,7 +33,7 @@ const startProxy = Effect.fnUntraced(function*(directory: string, members: Reado
       http { access_log off; ${folders.join(" ")} ${servers.join("")} }`
   })
   const proxy = yield* Application.start(directory, [nginx, "-p", directory, "-c", "nginx.conf", "-e", "stderr"])
-  yield* proxy.eventually(() => assert.isTrue(existsSync(join(directory, "nginx.pid"))))
+  yield* proxy.eventually("nginx has started", () => assert.isTrue(existsSync(join(directory, "nginx.pid"))))
 })
 
 /** The ID of the leader with the highest term in these logs. */
@@ -64,7 +63,10 @@ it.live.runIf(existsSync(nginx))(
         )
       // The application responds with 503 until its node is ready.
       const untilReady = ({ eventually, member }: Effect.Success<ReturnType<typeof start>>) =>
-        eventually(async () => assert.strictEqual((await fetch(`http://127.0.0.1:${member.port}/`)).status, 404))
+        eventually(
+          `${member.id} is ready`,
+          async () => assert.strictEqual((await fetch(`http://127.0.0.1:${member.port}/`)).status, 404)
+        )
       const nodes = yield* Effect.forEach(members, start)
       yield* Effect.forEach(nodes, untilReady)
 
@@ -73,15 +75,14 @@ it.live.runIf(existsSync(nginx))(
       const totals = () => [...client.output().matchAll(/^total (\d+)$/gm)].map(([, total]) => Number(total))
       const moreWrites = Effect.suspend(() => {
         const before = totals().length
-        return client.eventually(() => assert.isAbove(totals().length, before + 3))
+        return client.eventually("the client has written again", () => assert.isAbove(totals().length, before + 3))
       })
 
       yield* moreWrites
       for (let kills = 0; kills < 3; kills++) {
         const id = leaderIn(nodes.map(({ output }) => output()).join(""))
         const leader = nodes.findLast(({ member }) => member.id === id) ?? assert.fail("no leader is logged")
-        leader.child.kill("SIGKILL")
-        yield* Effect.promise(() => once(leader.child, "exit"))
+        yield* leader.stop("SIGKILL")
         yield* moreWrites
         const restarted = yield* start(leader.member)
         nodes.push(restarted)

@@ -6,6 +6,7 @@ import { join } from "node:path"
 import { busyMachine } from "../fixtures/busyMachine.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { programOf } from "../fixtures/programs.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { results, unpack } from "../released/Release.ts"
 import * as Application from "../stacks/Application.ts"
 
@@ -29,19 +30,22 @@ const visitEach = Effect.fnUntraced(function*(program: string, directory: string
       }),
       (node) => ({ ...node, port })
     ))
-  const totals = yield* Effect.forEach(nodes, ({ eventually, port }) =>
-    eventually(async () => {
-      const response = await fetch(`http://127.0.0.1:${port}/visits`, { method: "POST" })
-      assert.strictEqual(response.status, 200)
-      return Number(await response.text())
-    }))
+  const totals = yield* Effect.forEach(
+    nodes,
+    ({ eventually, port }) =>
+      eventually("the node counts a visit", async () => {
+        const response = await fetch(`http://127.0.0.1:${port}/visits`, { method: "POST" })
+        assert.strictEqual(response.status, 200)
+        return Number(await response.text())
+      })
+  )
   assert.deepStrictEqual(yield* Effect.forEach(nodes, ({ terminate }) => terminate, { concurrency: 3 }), [0, 0, 0])
   return totals
 }, Effect.scoped)
 
 it.live("a copy of the released example runs on the current packages, and the current example opens its data", () =>
   Effect.gen(function*() {
-    const [directory, ports] = [yield* Application.emptyDirectory, yield* freePorts(3)]
+    const [directory, ports] = [yield* temporaryDirectory, yield* freePorts(3)]
     assert.deepStrictEqual(yield* visitEach(join(released, "node.ts"), directory, ports), [1, 2, 3])
     assert.deepStrictEqual(yield* visitEach(join(copy, "node.ts"), directory, ports), [4, 5, 6])
     assert.deepStrictEqual(yield* visitEach(programOf("websocketNode"), directory, ports), [7, 8, 9])

@@ -1,10 +1,11 @@
 /** A cluster of processes, each of which runs `member.ts` in a project of its own. */
-import { Effect, Schedule } from "effect"
+import { Effect } from "effect"
 import { type ChildProcess, fork } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
 import { busyMachine } from "../fixtures/busyMachine.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import * as Application from "../stacks/Application.ts"
 
 export const ids = ["n1", "n2", "n3"] as const
@@ -13,15 +14,8 @@ export type Id = typeof ids[number]
 
 const isRunning = (child: ChildProcess) => child.exitCode === null && child.signalCode === null
 
-/** Repeats an assertion for up to two minutes. */
-export const eventually = <A, E>(assertion: Effect.Effect<A, E>) =>
-  Effect.sandbox(assertion).pipe(
-    Effect.retry({ schedule: Schedule.spaced(200), times: 600 }),
-    Effect.catch(Effect.failCause)
-  )
-
 export const make = Effect.gen(function*() {
-  const [root, ports] = [yield* Application.emptyDirectory, yield* freePorts(ids.length)]
+  const [root, ports] = [yield* temporaryDirectory, yield* freePorts(ids.length)]
   const addressOf = (id: Id) => `127.0.0.1:${ports[ids.indexOf(id)]}`
   const children = new Map<Id, ChildProcess>()
   const output = { n1: "", n2: "", n3: "" }

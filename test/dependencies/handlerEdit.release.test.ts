@@ -3,11 +3,12 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { cpSync, mkdtempSync } from "node:fs"
 import { join } from "node:path"
+import { eventually } from "../fixtures/eventually.ts"
 import * as Application from "../stacks/Application.ts"
 import * as Members from "./Members.ts"
 import * as Versions from "./Versions.ts"
 
-const { eventually, ids } = Members
+const { ids } = Members
 
 const [before, after] = [{ effect: "4.2.1" }, { effect: "4.2.2" }]
 
@@ -43,9 +44,17 @@ it.live("the rehearsal and the nodes detect the edit, and a rewritten handler ro
     ]
     const restart = (id: Members.Id, project: string, variables = {}) =>
       Effect.andThen(members.stop(id), members.start(id, project, "./Billing.ts", variables))
-    const awaitLog = (text: string) => eventually(Effect.sync(() => assert.include(members.output.n3, text)))
+    const awaitLog = (text: string) =>
+      eventually(`n3 has logged "${text}"`, () => assert.include(members.output.n3, text), { every: 200 })
     const assertDue = (id: Members.Id, count: number) =>
-      eventually(Effect.map(members.call(id, "due"), (due) => assert.deepEqual(due, Array(count).fill("2027-03-02"))))
+      eventually(
+        `${id} has ${count} invoices`,
+        Effect.map(
+          Effect.sandbox(members.call(id, "due")),
+          (due) => assert.deepEqual(due, Array(count).fill("2027-03-02"))
+        ),
+        { every: 200 }
+      )
     for (const id of ids) yield* members.start(id, id === "n3" ? newer : older, "./Billing.ts")
 
     yield* members.call("n3", "issue", "2027-01-30")

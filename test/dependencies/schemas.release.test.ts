@@ -2,11 +2,12 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Record } from "effect"
 import type { Raft } from "effect-raft"
+import { eventually } from "../fixtures/eventually.ts"
 import * as Application from "../stacks/Application.ts"
 import * as Members from "./Members.ts"
 import * as Versions from "./Versions.ts"
 
-const { eventually, ids } = Members
+const { ids } = Members
 
 /** Effect cannot encode these as JSON, or only asynchronously. A state uses their `FromString` forms instead. */
 const withoutJson = /^(?:Cookie|File|HostPort|(?:Inet|Ip|Mac|Socket|UnixPath)(?!\w*FromString)\w+)$/
@@ -54,7 +55,9 @@ it.live.each(["raft", "sql"])(
         const shelves = Record.map(samples, (values) => ({ front: [], back: repeated(values) }))
         for (const id of ids) assert.deepStrictEqual(yield* members.call(id, "all"), { shelves, process: 0 }, id)
         const [first, ...others] = yield* eventually(
-          Effect.sync(() => ids.map((id) => confirmedHashes(members.folderOf(id), applied)))
+          "each member has stored a confirmed comparison",
+          Effect.try(() => ids.map((id) => confirmedHashes(members.folderOf(id), applied))),
+          { every: 200 }
         )
         assert.property(first, "app/Shelves")
         assert.deepStrictEqual(others, [first, first])
@@ -80,7 +83,9 @@ it.live.each(["raft", "sql"])(
       // Members whose schemas look different do not compare their states, and raise no alarm either.
       yield* members.call("n1", "diverge")
       yield* eventually(
-        Effect.map(status("n2"), ({ alarms = [] }) => assert.include(alarms.map(({ kind }) => kind), "state"))
+        "n2 has a state alarm",
+        Effect.map(status("n2"), ({ alarms = [] }) => assert.include(alarms.map(({ kind }) => kind), "state")),
+        { every: 200 }
       )
     }),
   1_200_000

@@ -2,8 +2,9 @@
 import { TestCluster } from "@effect-raft/testing"
 import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, it } from "@effect/vitest"
-import { Effect, Exit, Layer, Logger, Result, Schema } from "effect"
+import { Effect, Exit, Layer, Result, Schema } from "effect"
 import { Raft, Replicated } from "effect-raft"
+import * as Logs from "../fixtures/Logs.ts"
 
 const State = Schema.Struct({ earned: Schema.Int, open: Schema.Int, expiresAt: Schema.NullOr(Schema.Finite) })
 type State = typeof State.Type
@@ -73,8 +74,7 @@ const follow = (message: string, release: Release): Release => {
   }
 }
 
-const collecting = (lines: Array<string>) =>
-  Logger.layer([Logger.make(({ logLevel, message }) => logLevel !== "Info" && lines.push(String(message)))])
+const collecting = (lines: Array<string>) => Logs.into(lines, "Warn", "Error", "Fatal")
 
 /** Returns the warnings and the failure of `ReleaseTest`. */
 const verdictOn = Effect.fnUntraced(

@@ -2,8 +2,9 @@
 import { TestCluster } from "@effect-raft/testing"
 import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Option, Schema } from "effect"
+import { Effect, Layer, Option, Schema } from "effect"
 import { Raft, Replicated, Table } from "effect-raft"
+import * as Logs from "../fixtures/Logs.ts"
 
 const OldRows = Table.schema(Schema.Int, Schema.Struct({ id: Schema.Int }), { indexes: {} })
 const Row = Schema.Struct({ id: Schema.Int, note: Schema.optionalKey(Schema.String) })
@@ -49,7 +50,7 @@ for (const ids of [["n1"], ["n1", "n2", "n3"]]) {
   it.effect.each(cases)(`on ${ids.length} nodes: %j`, ({ rollsBack, steps }) => {
     let service: Replicated.NodeLayer<never> = Before.layer
     const logs: Array<string> = []
-    const logger = Logger.layer([Logger.make(({ message }) => logs.push(String(message)))])
+    const logger = Logs.into(logs)
     const layer = (options: Raft.Options) => Layer.provide(Replicated.node([service], options), logger)
     return TestCluster.scenario(layer, (cluster) => Effect.gen(function*() {
       const nodes = ids.map((id) => cluster.node(id))

@@ -10,6 +10,7 @@ import { Jobs } from "../../examples/jobs/src/Jobs.ts"
 import { Kv } from "../../examples/kv/src/Kv.ts"
 import * as Maelstrom from "../../examples/maelstrom/src/Kv.ts"
 import { Seats } from "../../examples/nemesis/src/Seats.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 
 const transport = Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())
@@ -54,7 +55,10 @@ const expiredClaim = Effect.gen(function*() {
   const [jobs, id] = [yield* Jobs, crypto.randomUUID()]
   yield* jobs.Enqueue({ id, work: "a report" })
   const claim = (yield* jobs.Claim({ millis: 1 })) ?? assert.fail("no job is waiting")
-  yield* Effect.repeat(Effect.delay(jobs.Find({ id: claim.id }), 10), { while: (job) => job?.state === "claimed" })
+  yield* eventually("the claim has expired", Effect.orDie(jobs.Find({ id: claim.id })), {
+    until: (job) => job?.state !== "claimed",
+    every: 10
+  })
 })
 
 it.live("auctions passes a rehearsal", () => passes(Auctions.layer, auction))

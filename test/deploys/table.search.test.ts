@@ -3,8 +3,9 @@ import { RaftNode } from "@effect-raft/node"
 import { TestCluster } from "@effect-raft/testing"
 import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, it } from "@effect/vitest"
-import { Effect, Exit, Fiber, Layer, Logger, Stream } from "effect"
+import { Effect, Exit, Fiber, Layer, Stream } from "effect"
 import { MemoryNetwork, Raft, Replicated } from "effect-raft"
+import * as Logs from "../fixtures/Logs.ts"
 import { first, Tickets, withEditedIndex, withHashMap, withNewIndex } from "./Tickets.ts"
 
 type Release = Replicated.NodeLayer<"Tickets">
@@ -33,7 +34,7 @@ const scenario = <E>(program: (cluster: Cluster) => Effect.Effect<void, E>, init
     const node: Layer.Layer<"Tickets" | Raft.Raft, unknown, Layer.Services<ReturnType<Release>>> = release
       ? RaftNode.layerSimulated([release])({ ...options, bootstrap })
       : RaftNode.layerMemory([first])
-    return Layer.provide(Layer.fresh(node), Logger.layer([Logger.make(({ message }) => logs.push(String(message)))]))
+    return Layer.provide(Layer.fresh(node), Logs.into(logs))
   }
   return TestCluster.scenario(
     layer,

@@ -1,9 +1,10 @@
 /** Runs the guide's programs that call `runMain`. Most run until they are stopped, and some need three processes. */
 import { assert } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
-import { spawn } from "node:child_process"
 import { mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import * as Child from "../fixtures/Child.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { environment, withFreePorts } from "./snippets.ts"
 
@@ -13,26 +14,13 @@ export const isServer = (program: string): boolean => program.includes("NodeRunt
 const start = Effect.fnUntraced(function*(folder: string, program: string, id: string) {
   assert.notMatch(program, /["`](?!127\.0\.0\.1\b)\d+\.\d+\.\d+\./, "the program must use only local addresses")
   writeFileSync(join(folder, `${id}.ts`), program)
-  const child = spawn(process.execPath, [`${id}.ts`, id], { cwd: folder, env: environment })
-  let output = ""
-  let isRunning = true
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text: Buffer) => void (output += `${text}`))
-  const closed = new Promise((resolve) => child.once("close", resolve)).finally(() => void (isRunning = false))
-  const exited = Effect.promise(() => closed)
-  const signal = (name: NodeJS.Signals) => Effect.andThen(Effect.sync(() => child.kill(name)), exited)
-  yield* Effect.addFinalizer(() => signal("SIGKILL"))
+  const child = yield* Child.start(process.execPath, [`${id}.ts`, id], { cwd: folder, env: environment })
   return {
-    exited,
-    awaitOutput: Effect.fnUntraced(function*(text: string) {
-      while (!output.includes(text)) {
-        assert.isTrue(isRunning, `${id} exited before it printed "${text}":\n${output}`)
-        yield* Effect.sleep(20)
-      }
-    }),
+    ...child,
     // Without a `teardown`, Effect reports the interruption with code 130.
     stop: Effect.map(
-      signal("SIGTERM"),
-      (code) => assert.strictEqual(code, program.includes("Raft.teardown") ? 0 : 130, output)
+      child.stop("SIGTERM"),
+      (code) => assert.strictEqual(code, program.includes("Raft.teardown") ? 0 : 130, child.output())
     )
   }
 })
@@ -70,7 +58,12 @@ const metrics: Scenario = Effect.fnUntraced(function*(folder, text) {
   const node = yield* start(folder, (yield* withFreePorts(text)).replace(/port: \d+/, `port: ${port}`), "n1")
   yield* node.awaitOutput("Listening")
   const scrape = Effect.promise(async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text())
-  yield* Effect.repeat(Effect.delay(scrape, 50), { until: (body) => body.includes("effect_raft_term") })
+  yield* node.whileRunning(
+    eventually("the metrics include the term", scrape, {
+      until: (body) => body.includes("effect_raft_term"),
+      every: 50
+    })
+  )
   yield* node.stop
 })
 

@@ -11,9 +11,8 @@ export const runAccounts = Effect.fnUntraced(function*(cwd: string) {
   cpSync(join(root, "examples/accounts/src"), join(cwd, "src"), { recursive: true })
   const [raft, http] = yield* freePorts(2)
   const variables = { RAFT_TCP_LISTEN: `127.0.0.1:${raft}`, DATA: "bank", HOST: "127.0.0.1", PORT: `${http}` }
-  const server = yield* Application.start(cwd, ["node", "src/node.ts"], variables)
+  const { awaitOutput } = yield* Application.start(cwd, ["node", "src/node.ts"], variables)
 
-  const awaitOutput = (text: string) => server.eventually(() => assert.include(server.output(), text))
   const send = (method: string, path: string, body: unknown) =>
     Effect.promise(async () => {
       const request = { method, headers: { "content-type": "application/json" }, body: JSON.stringify(body) }

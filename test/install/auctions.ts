@@ -18,7 +18,7 @@ export const runAuctions = Effect.fnUntraced(function*(cwd: string) {
     PORT: `${http}`,
     WEBHOOK_URL: `${url}/no-webhook`
   })
-  yield* server.eventually(async () => assert.isTrue((await fetch(`${url}/ready`)).ok))
+  yield* server.eventually("the node is ready", async () => assert.isTrue((await fetch(`${url}/ready`)).ok))
 
   const cli = (command: string, ...args: ReadonlyArray<string>) =>
     Application.run(cwd, ["effect-raft", command, "example/Auctions", ...args], cluster)

@@ -4,6 +4,7 @@ import { Effect, Schema } from "effect"
 import { cpSync, existsSync, globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import * as Application from "../stacks/Application.ts"
 import * as Installation from "./Installation.ts"
 
@@ -17,7 +18,7 @@ const sourcesIn = (cli: string): ReadonlyArray<string> =>
 
 it.live("runs an SQL command and its child process without any other package", () =>
   Effect.gen(function*() {
-    const [cli, directory] = [yield* installed, yield* Application.emptyDirectory]
+    const [cli, directory] = [yield* installed, yield* temporaryDirectory]
     for (const name of ["package.json", "bundle"]) cpSync(join(cli, name), join(directory, name), { recursive: true })
     const database = new DatabaseSync(join(directory, "app.db"))
     database.exec("CREATE TABLE notes (id INTEGER PRIMARY KEY, text TEXT); INSERT INTO notes VALUES (1, 'first')")

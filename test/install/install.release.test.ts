@@ -4,6 +4,7 @@
  */
 import { describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { copyWorkingTree } from "../fixtures/workingTree.ts"
 import * as Application from "../stacks/Application.ts"
 import { runAccounts } from "./accounts.ts"
@@ -15,7 +16,7 @@ import { runRehearsal } from "./rehearsal.ts"
 const run = (cwd: string, command: string, ...args: ReadonlyArray<string>) => Application.run(cwd, [command, ...args])
 
 const project = Effect.tap(
-  Application.emptyDirectory,
+  temporaryDirectory,
   (directory) => Effect.sync(() => Application.write(directory, Application.manifest))
 )
 

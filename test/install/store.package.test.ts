@@ -5,6 +5,7 @@ import { globSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { ifComplete } from "../fixtures/completeRun.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { typeErrorsIn } from "../released/Release.ts"
 import * as Application from "../stacks/Application.ts"
 import * as StoreCluster from "./storeCluster.ts"
@@ -12,6 +13,9 @@ import * as StoreCluster from "./storeCluster.ts"
 type Members = ReadonlyArray<StoreCluster.Member>
 
 const tokensOf = (value: unknown) => String(value).split(",").slice(0, -1)
+
+const awaitExpiry = (member: StoreCluster.Member, key: string) =>
+  eventually(`"${key}" has expired on ${member.id}`, member.eventually("read", key), { until: (text) => text === null })
 
 /** Appends unique tokens to one key, so that its value shows each write that is lost or applied twice. */
 class Writes {
@@ -33,9 +37,9 @@ class Writes {
       (member) => Effect.tryPromise(() => this.#write(member)).pipe(Effect.ignore, Effect.delay(10), Effect.forever),
       { concurrency: "unbounded" }
     )
-    const more = Effect.gen({ self: this }, function*() {
+    const more = Effect.suspend(() => {
       const goal = this.acknowledged.length + 20
-      while (this.acknowledged.length < goal) yield* Effect.sleep(20)
+      return eventually("20 more writes are acknowledged", () => this.acknowledged.length >= goal)
     })
     return Effect.acquireUseRelease(
       Effect.forkChild(Effect.interruptible(load)),
@@ -54,18 +58,19 @@ class Writes {
       assert.strictEqual(new Set(tokens).size, tokens.length, `${member.id} has applied a write twice`)
       assert.deepStrictEqual(tokens.slice(0, earlier.length), earlier)
       earlier = tokens
-      while ((yield* member.eventually("read", `brief ${acknowledged[0]}`)) !== null) yield* Effect.sleep(20)
+      yield* awaitExpiry(member, `brief ${acknowledged[0]}`)
     }
     return earlier
   })
 }
 
-const leaderOf = Effect.fnUntraced(function*(members: Members) {
-  while (true) {
-    for (const member of members) if ((yield* member.eventually("status")) === "leader") return member
-    yield* Effect.sleep(20)
-  }
-})
+const leaderOf = (members: Members) => {
+  const leader = Effect.findFirst(
+    members,
+    (member) => Effect.map(member.eventually("status"), (role) => role === "leader")
+  )
+  return eventually("a member leads", Effect.flatMap(leader, (found) => Effect.fromOption(found)))
+}
 
 const filesSetAside = ({ folder }: StoreCluster.Member) => globSync(join(folder, "data/store/*.aside-*"))
 
@@ -140,7 +145,7 @@ for (const size of [1, ...ifComplete(3)]) {
         for (let key = 0; key < 4 * megabytes; key++) yield* write({ key: `${key}`, text })
         // The last change is a timer's.
         yield* write({ key: "brief", text: "x", ttl: 1 })
-        while ((yield* leader.eventually("read", "brief")) !== null) yield* Effect.sleep(20)
+        yield* awaitExpiry(leader, "brief")
 
         // The second snapshot follows an election, so it ends at a later entry than the store.
         for (const snapshot of ["first", "second"]) {

@@ -1,7 +1,6 @@
 /** Runs the store of `docs/guide/state-machine-on-disk.md` in processes, on the installed tarballs. */
 import { assert } from "@effect/vitest"
 import { Console, Effect } from "effect"
-import { once } from "node:events"
 import { mkdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { busyMachine } from "../fixtures/busyMachine.ts"
@@ -58,7 +57,7 @@ const memberOf = (directory: string, id: string, port: number, peers: string) =>
   }
   /** Retries a request until the node serves it, so the request must be idempotent. */
   const eventually = (route: string, body?: string) =>
-    Effect.suspend(() => running().eventually(() => request(route, body)))
+    Effect.suspend(() => running().eventually(`${id} serves /${route}`, () => request(route, body)))
 
   return {
     id,
@@ -84,12 +83,9 @@ const memberOf = (directory: string, id: string, port: number, peers: string) =>
       yield* Effect.addFinalizer(() => Console.log(`${id}\n${started.output()}`))
       yield* eventually("status")
     }),
-    kill: Effect.promise(() => {
-      running().child.kill("SIGKILL")
-      return once(running().child, "exit")
-    }),
+    kill: Effect.suspend(() => running().stop("SIGKILL")),
     /** The bytes that the process has passed to `write`, for files and sockets alike. Linux only. */
-    written: () => Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${running().child.pid}/io`, "utf8"))?.[1])
+    written: () => Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${running().process.pid}/io`, "utf8"))?.[1])
   }
 }
 

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { Raft } from "effect-raft"
 import { crc32 } from "effect-raft/shared/Checksum"
+import { eventually } from "../fixtures/eventually.ts"
 import { SeededRandom } from "../fixtures/SeededRandom.ts"
 import * as Seeds from "../fixtures/Seeds.ts"
 import { applyToModel, increment, put, serialize, transfer, type Values } from "./Overwriter.ts"
@@ -12,8 +13,6 @@ const keys = [0, 1, 2, 3, 4, 5]
 
 /** This key is written once. Its value makes a snapshot larger than one chunk for `restore`. */
 const largeKey = 9
-
-const until = (condition: () => boolean) => Effect.repeat(Effect.delay(Effect.void, 50), { until: condition })
 
 const scenario = Effect.fnUntraced(function*(storage: keyof typeof Cluster.storages, host: Cluster.Host, seed: number) {
   const random = new SeededRandom(seed)
@@ -105,7 +104,9 @@ const scenario = Effect.fnUntraced(function*(storage: keyof typeof Cluster.stora
       const stopped = running()
       yield* Effect.forEach(stopped, ({ stop }) => stop, { concurrency: "unbounded" })
       yield* Effect.forEach(stopped, ({ id }) => start(id), { concurrency: "unbounded" })
-      yield* until(() => running().every(({ machine }) => machine.values.size > 0))
+      yield* eventually("each machine has its state", () => running().every(({ machine }) => machine.values.size > 0), {
+        every: 50
+      })
     })
   }
 

@@ -12,9 +12,10 @@ import { execFileSync } from "node:child_process"
 import { linkSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as AuditLog from "../../examples/audit/src/AuditLog.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
-import { leaderOf, type Member, start, until } from "./Processes.ts"
+import { leaderOf, type Member, start } from "./Processes.ts"
 import { Counter, state, withoutSql, withSql, writes } from "./Services.ts"
 
 /** Returns a check that the files are still the same ones. A second name keeps an inode from being reused. */
@@ -39,7 +40,11 @@ const survivesKills = Effect.fnUntraced(function*(members: Array<Member>) {
   }, { concurrency: "unbounded" }))
   const more = Effect.suspend(() => {
     const before = { ...counts }
-    const progress = until(Effect.void, () => names.every((name) => counts[name] >= before[name] + 5))
+    const progress = eventually(
+      "there are five more writes of each kind",
+      () => names.every((name) => counts[name] >= before[name] + 5),
+      { every: 50 }
+    )
     return Effect.raceFirst(progress, Fiber.join(load))
   })
   for (const hasSnapshot of [false, true]) {
@@ -88,14 +93,19 @@ const rebuildsOnePart = Effect.fnUntraced(function*(member: Member) {
   writeFileSync(file, readFileSync(file, "utf8").replace("record", "forged"))
   const isSame = pin([member.pathOf("app.db")])
   const restarted = yield* start(member.settings)
-  yield* until(
-    Effect.andThen(writes.adds, restarted.run("status")),
-    () => /example\/AuditLog.*differs/.test(restarted.log())
+  const statusAfterWrite = Effect.andThen(Effect.orDie(writes.adds), restarted.run("status"))
+  yield* eventually(
+    "the member has detected the change",
+    Effect.map(statusAfterWrite, () => assert.match(restarted.log(), /example\/AuditLog.*differs/)),
+    { every: 50 }
   )
-  yield* until(
-    Effect.andThen(writes.adds, restarted.run("status")),
-    ({ alarms = [] }) => alarms.every(({ kind }) => kind !== "state"),
-    restarted.log
+  yield* eventually(
+    "the member has no state alarm",
+    Effect.map(
+      statusAfterWrite,
+      ({ alarms = [] }) => assert.notInclude(alarms.map(({ kind }) => kind), "state", restarted.log())
+    ),
+    { every: 50 }
   )
   assert.deepStrictEqual(yield* restarted.run("state"), yield* state)
   isSame()

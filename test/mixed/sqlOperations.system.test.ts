@@ -7,15 +7,16 @@ import { TcpTransport } from "@effect-raft/transport"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Logger, Schedule } from "effect"
 import { Replicated } from "effect-raft"
-import { execFile } from "node:child_process"
 import { existsSync, mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { corruptLeaf, createDocs } from "../../packages/sql/test/internal/sqlite/files/corruption.ts"
+import * as Child from "../fixtures/Child.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { programOf } from "../fixtures/programs.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
-import { leaderOf, type Member, start, until } from "./Processes.ts"
+import { leaderOf, type Member, start } from "./Processes.ts"
 import { withSql, writes } from "./Services.ts"
 
 /** The row IDs of `accounts` have gaps, which a plain `VACUUM` may close. No key of `events` hides a doubled write. */
@@ -38,12 +39,7 @@ const run = (text: string, params: ReadonlyArray<unknown> = []) => withSql((sql)
 
 const makeCli = (cwd: string) => {
   const attempt = (command: string, ...rest: ReadonlyArray<string>) =>
-    Effect.callback<{ code: unknown; stdout: string; stderr: string }>((resume, signal) => {
-      const args = [programOf("effect-raft"), ...command.split(" "), ...rest]
-      execFile(process.execPath, args, { cwd, signal }, (error, stdout, stderr) => {
-        resume(Effect.succeed({ code: error === null ? 0 : error.code, stdout, stderr }))
-      })
-    })
+    Child.run(process.execPath, [programOf("effect-raft"), ...command.split(" "), ...rest], { cwd })
   const succeed = (command: string, ...rest: ReadonlyArray<string>) =>
     Effect.map(attempt(command, ...rest), ({ code, stderr, stdout }) => {
       assert.strictEqual(code, 0, `${command}:\n${stdout}${stderr}`)
@@ -72,7 +68,8 @@ const startLoad = Effect.gen(function*() {
   const fiber = yield* Effect.forkChild(Effect.repeat(write, { until: () => isDone, schedule: Schedule.spaced(50) }))
   const progress = Effect.suspend(() => {
     const before = acknowledged.length
-    return Effect.raceFirst(until(Effect.void, () => acknowledged.length >= before + 4), Fiber.join(fiber))
+    const more = eventually("four more writes are acknowledged", () => acknowledged.length >= before + 4, { every: 50 })
+    return Effect.raceFirst(more, Fiber.join(fiber))
   })
   /** Returns the events of a file that must have been acknowledged, after checking that its transactions are whole. */
   const eventsIn = (file: string) => {
@@ -143,7 +140,10 @@ const corruptMember = Effect.fnUntraced(function*({ attempt, path, succeed }: Cl
   const { code } = yield* attempt(`backup early.backup --settings app.env --from ${id}`)
   assert.strictEqual(existsSync(path("early.backup")), code === 0)
   if (code === 0) yield* succeed("verify early.backup")
-  yield* until(restarted.run("status"), ({ alarms = [] }) => alarms.some(({ kind }) => kind === "disk"))
+  yield* eventually(`${id} has a disk alarm`, restarted.run("status"), {
+    until: ({ alarms = [] }) => alarms.some(({ kind }) => kind === "disk"),
+    every: 50
+  })
   yield* restarted.run("state")
   assert.isTrue(readdirSync(member.settings.directory).some((name) => name.startsWith("app.db-raft-")))
   yield* succeed("doctor", member.pathOf("raft"))

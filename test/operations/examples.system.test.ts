@@ -1,56 +1,27 @@
 /** Runs the examples as processes, as users and supervisors do. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
-import { spawn } from "node:child_process"
+import { Effect } from "effect"
 import { randomBytes } from "node:crypto"
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { parseEnv } from "node:util"
+import * as Child from "../fixtures/Child.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 
 const examples = join(import.meta.dirname, "../../examples")
 const folders = readdirSync(examples).filter((name) => name !== "README.md")
 
-const until = <E>(condition: Effect.Effect<boolean, E>) =>
-  Effect.repeat(condition, { schedule: Schedule.spaced("50 millis"), until: (holds) => holds })
-
-/** Starts an example. `stop` sends SIGTERM, as a supervisor does, and returns the exit code. */
-const run = Effect.fnUntraced(function*(
-  file: string,
-  args: ReadonlyArray<string>,
-  env: NodeJS.Dict<string> = {}
-) {
-  const child = yield* Effect.acquireRelease(
-    Effect.sync(() => spawn(process.execPath, [join(examples, file), ...args], { env: { ...process.env, ...env } })),
-    (child) => Effect.sync(() => void child.kill("SIGKILL"))
-  )
-  let printed = ""
-  for (const output of [child.stdout, child.stderr]) {
-    output.setEncoding("utf8").on("data", (text: string) => {
-      printed += text
-    })
-  }
-  const exit = new Promise<number | string | null>((resolve) => {
-    child.once("exit", (code, signal) => resolve(code ?? signal))
-  })
-  const exited = Effect.promise(() => exit)
-  return {
-    exited,
-    untilPrinted: (text: string) => until(Effect.sync(() => printed.includes(text))),
-    stop: Effect.andThen(Effect.sync(() => child.kill("SIGTERM")), exited)
-  }
-})
+const run = (file: string, args: ReadonlyArray<string>, env: NodeJS.Dict<string> = {}) =>
+  Child.start(process.execPath, [join(examples, file), ...args], { env: { ...process.env, ...env } })
 
 /** The environment file from the README of `examples/jobs`, with local addresses. */
 const jobsSettings = Effect.gen(function*() {
   const page = readFileSync(join(examples, "jobs/README.md"), "utf8")
   const [, file = ""] = /^```sh\n(RAFT_ID=.*?)^```$/ms.exec(page) ?? []
   const [raft, http] = yield* freePorts(2)
-  const directory = yield* Effect.acquireRelease(
-    Effect.sync(() => mkdtempSync(join(tmpdir(), "jobs-"))),
-    (directory) => Effect.sync(() => rmSync(directory, { recursive: true, force: true }))
-  )
+  const directory = yield* temporaryDirectory
   // Docker keeps the quotes around values when it reads an environment file.
   const settings = {
     RAFT_TCP_SECRET: undefined,
@@ -77,13 +48,15 @@ describe("the examples", () => {
       const shown = yield* jobsSettings
       const settings = { ...shown.settings, RAFT_CLUSTER: "jobs", RAFT_TCP_SECRET: randomBytes(32).toString("base64") }
       const worker = yield* run("jobs/src/work.ts", [], settings)
-      yield* worker.untilPrinted("message=\"request to n1 failed")
+      yield* worker.awaitOutput("message=\"request to n1 failed")
       const node = yield* run("jobs/src/node.ts", [], settings)
-      const enqueue = () => fetch(shown.url, { method: "PUT", body: "write to Ada" })
-      yield* until(Effect.promise(() => enqueue().then(({ ok }) => ok, () => false)))
-      yield* worker.untilPrinted("write to Ada")
+      const enqueue = Effect.tryPromise(async () =>
+        (await fetch(shown.url, { method: "PUT", body: "write to Ada" })).ok
+      )
+      yield* node.whileRunning(eventually("the node accepts a job", enqueue, { every: 50 }))
+      yield* worker.awaitOutput("write to Ada")
 
-      assert.deepStrictEqual([yield* worker.stop, yield* node.stop], [0, 0])
+      assert.deepStrictEqual([yield* worker.stop("SIGTERM"), yield* node.stop("SIGTERM")], [0, 0])
     }))
 
   it.live("exit with 78 if the secret in the README's settings is left empty", () =>
@@ -92,7 +65,7 @@ describe("the examples", () => {
       assert.strictEqual(settings.RAFT_TCP_SECRET, "")
       const node = yield* run("jobs/src/node.ts", [], settings)
       assert.strictEqual(yield* node.exited, 78)
-      yield* node.untilPrinted("RAFT_TCP_SECRET is empty")
+      yield* node.awaitOutput("RAFT_TCP_SECRET is empty")
     }))
 
   it.live("exit with 0 on SIGTERM: three nodes in one process", () =>

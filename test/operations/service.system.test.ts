@@ -4,14 +4,16 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { execFile, spawn, spawnSync } from "node:child_process"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { execFile, spawnSync } from "node:child_process"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
+import * as Child from "../fixtures/Child.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { programOf, sources } from "../fixtures/programs.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 
 const example = fileURLToPath(new URL("../../examples/jobs/", import.meta.url))
 const unit = readFileSync(join(example, "jobs.service"), "utf8")
@@ -23,11 +25,6 @@ const settingOf = (name: string): string => new RegExp(`^${name}=(.*)$`, "m").ex
 
 /** The unit's command, without the path of Node.js. */
 const [, ...command] = settingOf("ExecStart").split(" ")
-
-const temporary = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "service-"))),
-  (directory) => Effect.sync(() => rmSync(directory, { recursive: true }))
-)
 
 /** Returns why a tool is unavailable, or undefined if it works. */
 const missing = (tool: string, ...args: ReadonlyArray<string>): string | undefined => {
@@ -44,7 +41,7 @@ const settings = Effect.gen(function*() {
     RAFT_ID: "n1",
     RAFT_MEMBERS: `n1=127.0.0.1:${raft}`,
     RAFT_TCP_LISTEN: `127.0.0.1:${raft}`,
-    JOBS_DATA: yield* temporary,
+    JOBS_DATA: yield* temporaryDirectory,
     JOBS_HOST: "127.0.0.1",
     JOBS_PORT: `${http}`
   }
@@ -56,35 +53,26 @@ type Settings = Omit<Effect.Success<typeof settings>, "RAFT_MEMBERS">
 const program = programOf("jobs")
 
 /** Starts the node as PID 1. `limit` is the maximum file size, in blocks of 512 bytes. */
-const start = (env: Settings, limit = "unlimited") =>
-  Effect.acquireRelease(
-    Effect.sync(() => {
-      const limited = ["sh", "-c", `ulimit -f ${limit} && exec "$@"`, "sh", process.execPath, program]
-      const child = spawn("unshare", [...namespace, ...limited], { cwd: example, env: { ...process.env, ...env } })
-      let log = ""
-      for (const output of [child.stdout, child.stderr]) output.on("data", (text: Buffer) => void (log += `${text}`))
-      const exited = new Promise<number | null>((resolve) => void child.once("close", resolve))
-      /** Signals the node, which is the only child of `unshare`. */
-      const signal = (name: NodeJS.Signals) => {
-        const children = readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8")
-        for (const id of children.trim().split(" ")) if (id !== "") process.kill(Number(id), name)
-      }
-      return { child, exited, signal, log: () => log }
-    }),
-    ({ child, exited, signal }) =>
-      Effect.promise(() => {
-        if (child.exitCode === null) signal("SIGKILL")
-        return exited
-      })
-  )
-
-const untilReady = ({ JOBS_PORT }: Settings) =>
-  Effect.eventually(
-    Effect.tryPromise(async () => {
-      const { status } = await fetch(`http://127.0.0.1:${JOBS_PORT}/ready`)
-      if (status !== 200) throw new Error(`${status}`)
-    }).pipe(Effect.tapError(() => Effect.sleep("50 millis")))
-  )
+const start = Effect.fnUntraced(function*(env: Settings, limit = "unlimited") {
+  const limited = ["sh", "-c", `ulimit -f ${limit} && exec "$@"`, "sh", process.execPath, program]
+  const child = yield* Child.start("unshare", [...namespace, ...limited], {
+    cwd: example,
+    env: { ...process.env, ...env }
+  })
+  /** Signals the node, which is the only child of `unshare`, and waits for its end. */
+  const stop = (signal: NodeJS.Signals) =>
+    Effect.suspend(() => {
+      const { pid } = child.process
+      const children = child.isRunning() ? readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8") : ""
+      for (const id of children.trim().split(" ")) if (id !== "") process.kill(Number(id), signal)
+      return child.exited
+    })
+  // The node would survive a kill of `unshare`.
+  yield* Effect.addFinalizer(() => stop("SIGKILL"))
+  const status = Effect.tryPromise(async () => (await fetch(`http://127.0.0.1:${env.JOBS_PORT}/ready`)).status)
+  const ready = eventually(`${env.RAFT_ID} is ready`, status, { until: (code) => code === 200, every: 50 })
+  return { ...child, ready: child.whileRunning(ready), stop }
+})
 
 let jobs = 0
 
@@ -112,26 +100,15 @@ const onKubernetes = Effect.gen(function*() {
         RAFT_PEERS: here,
         RAFT_AUTO_MEMBERSHIP: /RAFT_AUTO_MEMBERSHIP, value: "(.*?)"/.exec(pods)?.[1],
         RAFT_TCP_LISTEN: `127.0.0.1:${ports[index]}`,
-        JOBS_DATA: yield* temporary,
+        JOBS_DATA: yield* temporaryDirectory,
         JOBS_HOST: "127.0.0.1",
         JOBS_PORT: `${ports[members.length + index]}`
       }
     }))
 })
 
-type Started = Effect.Success<ReturnType<typeof start>>
-
-/** Waits until the log matches. */
-const logged = Effect.fnUntraced(function*({ child, log }: Started, pattern: RegExp) {
-  while (!pattern.test(log())) {
-    assert.isNull(child.exitCode, log())
-    yield* Effect.sleep(50)
-  }
-})
-
-const stop = Effect.fnUntraced(function*({ exited, log, signal }: Started) {
-  signal("SIGTERM")
-  assert.strictEqual(yield* Effect.promise(() => exited), 0, log())
+const terminate = Effect.fnUntraced(function*({ output, stop }: Effect.Success<ReturnType<typeof start>>) {
+  assert.strictEqual(yield* stop("SIGTERM"), 0, output())
 })
 
 /** Runs the CLI as `kubectl exec` does, in a pod's environment. */
@@ -152,18 +129,18 @@ describe("the deployment files", () => {
       // Without a tag, Kubernetes pulls from the registry at each start and would not find a local image.
       assert.match(pods, /image: \S+:\S+/)
       const nodes = yield* Effect.forEach(settings, (env) => start(env))
-      yield* Effect.forEach(settings, untilReady)
+      yield* Effect.forEach(nodes, ({ ready }) => ready, { concurrency: 3 })
       const [first = assert.fail(), second = assert.fail(), third = assert.fail()] = settings
       yield* enqueue(first)
       const [old = ""] = /jobs-0-\w+/.exec(yield* exec(second, "members")) ?? []
-      yield* Effect.forEach(nodes, stop, { concurrency: 3 })
+      yield* Effect.forEach(nodes, terminate, { concurrency: 3 })
 
       // The pod that created the cluster returns first, with an empty volume.
-      const empty = { ...first, JOBS_DATA: yield* temporary }
+      const empty = { ...first, JOBS_DATA: yield* temporaryDirectory }
       const waiting = yield* start(empty)
-      yield* logged(waiting, /only once all peers respond/)
+      yield* waiting.awaitOutput(/only once all peers respond/)
       yield* Effect.forEach([second, third], (env) => start(env))
-      yield* untilReady(empty)
+      yield* waiting.ready
       const { status } = yield* Effect.promise(() => fetch(`http://127.0.0.1:${empty.JOBS_PORT}/jobs/${jobs}`))
       assert.strictEqual(status, 200)
       const members = yield* exec(empty, "members")
@@ -187,20 +164,16 @@ describe("the deployment files", () => {
     assert.include(pods, `{ minAvailable: ${replicas - 1},`)
   })
 
-  it("systemd accepts the unit", ({ skip }) => {
-    const reason = missing("systemd-analyze", "--version")
-    if (reason !== undefined) return skip(reason)
-    const directory = mkdtempSync(join(tmpdir(), "service-"))
-    try {
-      const file = join(directory, "jobs.service")
+  it.live("systemd accepts the unit", ({ skip }) =>
+    Effect.gen(function*() {
+      const reason = missing("systemd-analyze", "--version")
+      if (reason !== undefined) return skip(reason)
+      const file = join(yield* temporaryDirectory, "jobs.service")
       // Node.js may be installed at a different path.
       writeFileSync(file, unit.replace("/usr/bin/node", process.execPath))
       const { status, stderr } = spawnSync("systemd-analyze", ["verify", "--man=no", file], { encoding: "utf8" })
       assert.deepStrictEqual([status, stderr], [0, ""])
-    } finally {
-      rmSync(directory, { recursive: true })
-    }
-  })
+    }))
 
   it("the container runs the same script as the unit, without a shell", () => {
     assert.deepStrictEqual(command.map((path) => join(example, path)), [sources.jobs])
@@ -223,22 +196,21 @@ describe("the deployment files", () => {
       const env = yield* settings
 
       const node = yield* start(env)
-      yield* untilReady(env)
-      node.signal("SIGTERM")
-      assert.strictEqual(yield* Effect.promise(() => node.exited), 0, node.log())
+      yield* node.ready
+      yield* terminate(node)
 
       const other = { ...env, RAFT_ID: "n2", RAFT_MEMBERS: env.RAFT_MEMBERS.replace("n1", "n2"), LOG_FORMAT: "json" }
       const foreign = yield* start(other)
-      const code = yield* Effect.promise(() => foreign.exited)
-      assert.strictEqual(`${code}`, settingOf("RestartPreventExitStatus"), foreign.log())
+      const code = yield* foreign.exited
+      assert.strictEqual(`${code}`, settingOf("RestartPreventExitStatus"), foreign.output())
       // Log collectors parse each line as JSON, including the last one.
-      const last = foreign.log().trim().split("\n").map((line) => JSON.parse(line)).at(-1)
+      const last = foreign.output().trim().split("\n").map((line) => JSON.parse(line)).at(-1)
       assert.match(last.message, /belongs to/)
 
       const full = yield* start(env, "1200")
-      yield* untilReady(env)
-      yield* Effect.raceFirst(Effect.promise(() => full.exited), Effect.forever(enqueue(env)))
-      assert.strictEqual(yield* Effect.promise(() => full.exited), 1, full.log())
-      assert.match(full.log(), /the node has stopped \(Storage\)/)
+      yield* full.ready
+      yield* Effect.raceFirst(full.exited, Effect.forever(enqueue(env)))
+      assert.strictEqual(yield* full.exited, 1, full.output())
+      assert.match(full.output(), /the node has stopped \(Storage\)/)
     }).pipe(Effect.scoped))
 })

@@ -9,12 +9,12 @@ import { Context, Effect, Layer, Random, Schedule, Stream } from "effect"
 import * as Raft from "effect-raft/Raft"
 import * as RaftConfig from "effect-raft/RaftConfig"
 import { StateMachine } from "effect-raft/StateMachine"
-import { mkdtemp, rm } from "node:fs/promises"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { crc32 } from "node:zlib"
 import { collectGarbage } from "../../packages/raft/test/fixtures/collectGarbage.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 
 const mebibyte = 1024 * 1024
 const size = Number(process.env["SNAPSHOT_MIB"] ?? 192) * mebibyte
@@ -62,10 +62,7 @@ const expected = () => {
 
 it.live("a snapshot larger than the memory limit is taken, sent and restored", () =>
   Effect.gen(function*() {
-    const directory = yield* Effect.acquireRelease(
-      Effect.promise(() => mkdtemp(join(tmpdir(), "snapshot-"))),
-      (made) => Effect.promise(() => rm(made, { recursive: true, force: true }))
-    )
+    const directory = yield* temporaryDirectory
     const ports = yield* freePorts(2)
     const member = (index: number) => ({ id: `n${index + 1}`, address: `127.0.0.1:${ports[index] ?? 0}` })
     const start = Effect.fnUntraced(function*(index: number, state: StateMachine["Service"]) {
@@ -98,7 +95,7 @@ it.live("a snapshot larger than the memory limit is taken, sent and restored", (
     const joined = yield* start(1, second.service)
     yield* Effect.retry(first.addVoter(member(1)), Schedule.spaced(50))
     const { commit } = yield* first.status
-    yield* Effect.repeat(joined.status, { schedule: Schedule.spaced(50), until: ({ applied }) => applied >= commit })
+    yield* eventually("n2 has caught up", joined.status, { until: ({ applied }) => applied >= commit, every: 50 })
 
     // The peak covers taking, sending and restoring the snapshot, but not the garbage of `expected`.
     const growth = peak - before

@@ -1,10 +1,10 @@
 /** Edits a running one-node application under `node --watch`. */
 import { assert, it } from "@effect/vitest"
-import { spawn } from "node:child_process"
-import { once } from "node:events"
+import { Effect } from "effect"
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { onTestFinished, vi } from "vitest"
+import * as Child from "../fixtures/Child.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { results } from "../released/Release.ts"
 
 const first = { field: "amount", tax: 0, services: "billing" }
@@ -51,27 +51,29 @@ const steps: ReadonlyArray<readonly [Partial<typeof first>, RegExp]> = [
   [first, /step 5: 560\n/]
 ]
 
-it("keeps the data through edits of a handler, a payload and the service list", async () => {
-  mkdirSync(results, { recursive: true })
-  const cwd = mkdtempSync(join(results, "watch-"))
-  const file = join(cwd, "app.mjs")
-  writeFileSync(file, sourceOf(0, first))
-  const env = { ...process.env, FORCE_COLOR: "0" }
-  const child = spawn(process.execPath, ["--watch", file], { cwd, env })
-  const closed = once(child, "close")
-  onTestFinished(async () => {
-    child.kill("SIGTERM")
-    await closed
-    rmSync(cwd, { recursive: true })
-  })
-  let [output, application] = ["", first]
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => output += chunk)
+it.live("keeps the data through edits of a handler, a payload and the service list", () =>
+  Effect.gen(function*() {
+    mkdirSync(results, { recursive: true })
+    const cwd = mkdtempSync(join(results, "watch-"))
+    yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(cwd, { recursive: true })))
+    const file = join(cwd, "app.mjs")
+    writeFileSync(file, sourceOf(0, first))
+    const env = { ...process.env, FORCE_COLOR: "0" }
+    const watcher = yield* Child.start(process.execPath, ["--watch", file], { cwd, env })
+    // The application would survive a kill of the watcher.
+    yield* Effect.addFinalizer(() => watcher.stop("SIGTERM"))
+    let application = first
 
-  for (const [step, [edit, expected]] of steps.entries()) {
-    output = ""
-    application = { ...application, ...edit }
-    if (step > 0) writeFileSync(file, sourceOf(step, application))
-    await vi.waitFor(() => assert.match(output, /step \d: .*\n|Failed running/), { timeout: 60_000 })
-    assert.match(output, expected, output)
-  }
-}, 240_000)
+    for (const [step, [edit, expected]] of steps.entries()) {
+      const { length } = watcher.output()
+      application = { ...application, ...edit }
+      if (step > 0) writeFileSync(file, sourceOf(step, application))
+      const output = yield* watcher.whileRunning(
+        eventually(`step ${step} has run`, () => watcher.output().slice(length), {
+          until: (printed) => /step \d: .*\n|Failed running/.test(printed),
+          every: 50
+        })
+      )
+      assert.match(output, expected, output)
+    }
+  }), 240_000)

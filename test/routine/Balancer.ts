@@ -1,7 +1,8 @@
 /** A load balancer that probes readiness, and sends each request to one ready member, once. */
-import { Effect, Fiber, Random, Schedule } from "effect"
+import { Duration, Effect, Fiber, Random, Schedule } from "effect"
 import { Agent, request } from "node:http"
 import { text } from "node:stream/consumers"
+import { eventually } from "../fixtures/eventually.ts"
 import type { Route } from "./App.ts"
 
 export interface Response {
@@ -11,9 +12,8 @@ export interface Response {
   readonly body: string
 }
 
-/** Polls a condition. */
-export const until = (isMet: () => boolean) =>
-  Effect.asVoid(Effect.repeat(Effect.sync(isMet), { until: (met) => met, schedule: Schedule.spaced(20) }))
+/** A wait takes longer with more data, so only the limit of the whole operation bounds it. */
+export const unlimited = { within: Duration.infinity }
 
 const post = (member: string, agent: Agent, path: string) =>
   Effect.callback<Response>((resume, signal) => {
@@ -48,10 +48,10 @@ export const make = () => {
     const drain = Effect.gen(function*() {
       yield* Fiber.interrupt(probes)
       ready.delete(send)
-      yield* until(() => inFlight === 0)
+      yield* eventually(`${member} has no request in flight`, () => inFlight === 0, unlimited)
       agent.destroy()
     })
-    return { send, drain, ready: until(() => ready.has(send)) }
+    return { send, drain, ready: Effect.asVoid(eventually(`${member} is ready`, () => ready.has(send), unlimited)) }
   })
 
   const send = (route: Route, key: string): Effect.Effect<Response> =>

@@ -2,8 +2,9 @@
  * Sends requests at a fixed rate during events, and checks for lost and doubled writes and repeated jobs after each.
  */
 import { Effect, Fiber, FiberSet, Schedule, Schema, type Scope } from "effect"
+import { eventually } from "../fixtures/eventually.ts"
 import * as ProcessTree from "../fixtures/ProcessTree.ts"
-import { until } from "./Balancer.ts"
+import { unlimited } from "./Balancer.ts"
 import type { Cluster } from "./Cluster.ts"
 import { faultsOf, type Row, stallsOf } from "./Report.ts"
 import * as Runs from "./Runs.ts"
@@ -139,7 +140,8 @@ export const during = Effect.fnUntraced(function*(cluster: Cluster, events: Read
   /** Waits for the background work, and for a new request of each kind. */
   const observe = Effect.suspend(() => {
     const wanted = sent + kinds.length
-    return Effect.andThen(untilQuiet(cluster, options), until(() => sent >= wanted))
+    const requests = eventually("a request of each kind is sent", () => sent >= wanted, unlimited)
+    return Effect.andThen(untilQuiet(cluster, options), requests)
   })
 
   for (const [at, [name, operation]] of events.entries()) {

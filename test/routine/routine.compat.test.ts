@@ -4,8 +4,9 @@ import { Effect } from "effect"
 import { join } from "node:path"
 import { busyMachine } from "../fixtures/busyMachine.ts"
 import { isComplete } from "../fixtures/completeRun.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { results } from "../released/Release.ts"
-import { until } from "./Balancer.ts"
+import { unlimited } from "./Balancer.ts"
 import * as Events from "./Events.ts"
 import * as Library from "./Library.ts"
 import * as Load from "./Load.ts"
@@ -64,7 +65,11 @@ it.live("reports a lost write, a doubled write, a repeated job and failed reques
     )
     const rerun = Effect.andThen(
       Effect.repeat(revival, { until: (output) => output.includes("sqlJob-6") }),
-      until(() => Runs.read(cluster.lifetimes).filter(({ key }) => key === "sqlJob-6").length === 2)
+      eventually(
+        "the job has run twice",
+        () => Runs.read(cluster.lifetimes).filter(({ key }) => key === "sqlJob-6").length === 2,
+        unlimited
+      )
     )
     const rows = yield* Load.during(cluster, [
       ["delete", Effect.repeat(deletion, { until: (output) => output.includes("insert-1") })],

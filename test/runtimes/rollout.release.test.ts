@@ -1,9 +1,9 @@
 /** Rolls three processes from one real Node release to another, while a load balancer sends them requests. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, FiberSet, Option, Schedule } from "effect"
-import { spawn } from "node:child_process"
-import { once } from "node:events"
 import { join } from "node:path"
+import * as Child from "../fixtures/Child.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import * as Binaries from "./binaries.ts"
@@ -21,39 +21,33 @@ const get = (port: number, path: string): Effect.Effect<string | undefined> =>
       .catch(String)
   )
 
-const until = (holds: () => boolean) =>
-  Effect.repeat(Effect.sync(holds), { until: (isMet) => isMet, schedule: Schedule.spaced(50) })
-
 const makeMember = Effect.fnUntraced(function*(id: string, port: number, settings: Record<string, string>) {
   const env = { ...process.env, ...settings, RAFT_ID: id, RAFT_DIRECTORY: yield* temporaryDirectory }
-  const state = { log: "", isReady: false, isDraining: false, requests: 0 }
-  let end: (signal: NodeJS.Signals) => Effect.Effect<unknown> = () => Effect.void
-  yield* Effect.addFinalizer(() => end("SIGKILL"))
+  const state = { isReady: false, isDraining: false, requests: 0 }
+  const children: Array<Child.Child> = []
+  const current = () => children.at(-1) ?? assert.fail(`${id} has not started`)
   const probe = Effect.map(get(port, "/ready"), (failure) => state.isReady = failure === undefined)
   yield* Effect.forkScoped(Effect.repeat(probe, Schedule.spaced(100)))
-  const start = (node: string) =>
-    Effect.sync(() => {
-      const child = spawn(node, [join(import.meta.dirname, "rolloutMember.ts"), String(port)], { env })
-      const closed = once(child, "close")
-      for (const output of [child.stdout, child.stderr]) output.on("data", (chunk) => state.log += chunk)
-      end = (signal) => Effect.promise(() => (child.kill(signal), closed))
-      state.isDraining = false
-    })
+  const start = Effect.fnUntraced(function*(node: string) {
+    children.push(yield* Child.start(node, [join(import.meta.dirname, "rolloutMember.ts"), String(port)], { env }))
+    state.isDraining = false
+  })
   const restart = Effect.fnUntraced(function*(node: string) {
     state.isDraining = true
-    yield* until(() => state.requests === 0)
-    yield* end("SIGTERM")
-    yield* until(() => !state.isReady)
-    const from = state.log.length
+    yield* eventually(`${id} has no request in flight`, () => state.requests === 0, { every: 50 })
+    yield* current().stop("SIGTERM")
+    yield* eventually(`a probe of ${id} has failed`, () => !state.isReady, { every: 50 })
     yield* start(node)
-    yield* until(() => state.log.includes(`${id} started at`, from))
+    yield* current().awaitOutput(`${id} started at`)
   })
   const send = (path: string) =>
     Effect.suspend(() => {
       state.requests++
       return Effect.ensuring(get(port, path), Effect.sync(() => state.requests--))
     })
-  return { id, restart, send, start, state, ready: until(() => state.isReady) }
+  const log = () => children.map(({ output }) => output()).join("")
+  const ready = eventually(`${id} is ready`, () => state.isReady, { every: 50 })
+  return { current, id, log, ready, restart, send, start, state }
 })
 
 type Member = Effect.Success<ReturnType<typeof makeMember>>
@@ -96,9 +90,12 @@ it.live.each([
         ids,
         (id, at) => makeMember(id, ports[at]!, { NODE_COMPILE_CACHE, RAFT_MEMBERS })
       )
-      const logs = () => members.map(({ id, state }) => `${id}:\n${state.log}`).join("\n")
+      const logs = () => members.map(({ id, log }) => `${id}:\n${log()}`).join("\n")
       for (const { start } of members) yield* start(earlier)
-      const started = yield* Effect.timeoutOption(Effect.forEach(members, ({ ready }) => ready), "90 seconds")
+      const allReady = Effect.forEach(members, ({ current, ready }) => current().whileRunning(ready), {
+        concurrency: 3
+      })
+      const started = yield* Effect.timeoutOption(allReady, "90 seconds")
       assert.isTrue(Option.isSome(started), logs())
       assert.isUndefined(yield* get(ports[0]!, "/create"))
       const stopLoad = yield* startLoad(members, `/${writes}`)
@@ -109,6 +106,6 @@ it.live.each([
       yield* Effect.log(`${failures.length} of ${total} requests failed; stopped at ${stopped?.id ?? "no member"}`)
       assert.deepStrictEqual([stopped?.id, afterRollback?.id], [stopsAt, undefined], logs())
       assert.isEmpty(failures, `${failures.join("\n")}\n${logs()}`)
-      if (stopped !== undefined) assert.include(stopped.state.log, "json_object(?, ? * ?)")
+      if (stopped !== undefined) assert.include(stopped.log(), "json_object(?, ? * ?)")
     })
 )

@@ -1,30 +1,13 @@
 /** Tests how a process with a node shuts down on signals and fatal errors. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { spawn } from "node:child_process"
 import { Agent, get } from "node:http"
+import * as Child from "../fixtures/Child.ts"
 import { programOf } from "../fixtures/programs.ts"
 
 const program = programOf("server")
 
-const start = (mode = "") =>
-  Effect.acquireRelease(
-    Effect.sync(() => {
-      const child = spawn(process.execPath, [program, mode])
-      let log = ""
-      for (const output of [child.stdout, child.stderr]) output.on("data", (text: Buffer) => void (log += `${text}`))
-      const exited = new Promise<number | string | null>((resolve) =>
-        child.once("close", (code, signal) => resolve(code ?? signal))
-      )
-      const awaitOutput = (text: RegExp) =>
-        Effect.promise(async () => {
-          while (!text.test(log)) await new Promise((resolve) => setTimeout(resolve, 20))
-          return text.exec(log)?.[1] ?? ""
-        })
-      return { child, exited: Effect.promise(() => exited), awaitOutput, log: () => log }
-    }),
-    ({ child, exited }) => Effect.andThen(Effect.sync(() => void child.kill("SIGKILL")), exited)
-  )
+const start = (mode = "") => Child.start(process.execPath, [program, mode])
 
 /** Starts ten keep-alive clients. If `isBusy`, each sends its next request as soon as it has a response. */
 const startClients = (port: string, isBusy: boolean) => {
@@ -47,13 +30,13 @@ describe("a process with a node", () => {
   for (const isBusy of [true, false]) {
     it.live(`exits on SIGTERM while clients ${isBusy ? "keep sending requests" : "keep their connections open"}`, () =>
       Effect.gen(function*() {
-        const { child, exited, awaitOutput, log } = yield* start()
+        const { awaitOutput, exited, output, process: server } = yield* start()
         const responses = startClients(yield* awaitOutput(/port (\d+)/), isBusy)
         yield* awaitOutput(isBusy ? /request 50\n/ : /request 10\n/)
-        child.kill("SIGTERM")
+        server.kill("SIGTERM")
         // The server never gives up on a connection, so the test times out if the process waits for one.
-        assert.strictEqual(yield* exited, 0, log())
-        assert.include(log(), "shut down gracefully")
+        assert.strictEqual(yield* exited, 0, output())
+        assert.include(output(), "shut down gracefully")
         if (isBusy) assert.isAtLeast(responses.complete, 10)
         assert.strictEqual(responses.truncated, 0)
       }))
@@ -61,27 +44,27 @@ describe("a process with a node", () => {
 
   it.live("shuts down gracefully on SIGHUP, with an exit code that requests a restart", () =>
     Effect.gen(function*() {
-      const { child, exited, awaitOutput, log } = yield* start()
+      const { awaitOutput, exited, output, process: server } = yield* start()
       yield* awaitOutput(/port (\d+)/)
-      child.kill("SIGHUP")
-      assert.strictEqual(yield* exited, 129, log())
-      assert.include(log(), "shut down gracefully")
+      server.kill("SIGHUP")
+      assert.strictEqual(yield* exited, 129, output())
+      assert.include(output(), "shut down gracefully")
     }))
 
   it.live("keeps running on SIGHUP if the application has its own listener", () =>
     Effect.gen(function*() {
-      const { child, exited, awaitOutput, log } = yield* start("own-hangup")
+      const { awaitOutput, exited, output, process: server } = yield* start("own-hangup")
       yield* awaitOutput(/port (\d+)/)
-      child.kill("SIGHUP")
+      server.kill("SIGHUP")
       yield* awaitOutput(/reloading settings/)
-      child.kill("SIGTERM")
-      assert.strictEqual(yield* exited, 0, log())
+      server.kill("SIGTERM")
+      assert.strictEqual(yield* exited, 0, output())
     }))
 
   it.live("logs the cause and terminates if the node hits a fatal error in a worker thread", () =>
     Effect.gen(function*() {
-      const { exited, log } = yield* start("thread")
-      assert.strictEqual(yield* exited, "SIGKILL", log())
-      assert.include(log(), "no space left on device")
+      const { exited, output } = yield* start("thread")
+      assert.strictEqual(yield* exited, "SIGKILL", output())
+      assert.include(output(), "no space left on device")
     }))
 })

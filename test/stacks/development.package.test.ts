@@ -107,14 +107,17 @@ describe("a development server", () => {
           "vite.config.js": viteConfig,
           ...migration(0)
         })
-        const { eventually, output, terminate } = yield* Application.start(directory, [each.tool, ...each.args])
+        const server = yield* Application.start(directory, [each.tool, ...each.args])
+        const { awaitOutput, eventually, output, terminate } = server
         const instances = () => output().match(/(?<=evaluated )\S+/g) ?? []
 
         for (const { edit, ...expected } of steps) {
           const { length } = output()
           if (edit !== undefined) Application.write(directory, edit)
-          yield* eventually(() =>
-            edit === undefined ? assert.match(output(), /http:/) : assert.match(output().slice(length), each.reloaded)
+          yield* eventually(
+            "the server has loaded the application",
+            () =>
+              edit === undefined ? assert.match(output(), /http:/) : assert.match(output().slice(length), each.reloaded)
           )
           const response = yield* Effect.promise(() =>
             fetch(`${output().match(address)?.at(-1)}/${expected.user.name}`)
@@ -122,10 +125,10 @@ describe("a development server", () => {
           assert.strictEqual(yield* Effect.promise(() => response.text()), JSON.stringify(expected), output())
 
           const [current, answered] = [instances().at(-1), output().length]
-          yield* eventually(() => assert.include(output(), `mailed ${expected.user.name} ${current}`))
+          yield* awaitOutput(`mailed ${expected.user.name} ${current}`)
           // Three ticks also outlast the deferred write of the node's history, which must not cause a restart.
           const ticks = () => output().slice(answered).match(/(?<=^tick )\S+/gm) ?? []
-          yield* eventually(() => assert.isAtLeast(ticks().length, 3))
+          yield* eventually("there are three ticks", () => assert.isAtLeast(ticks().length, 3))
           assert.deepStrictEqual([...new Set(ticks())], [current], output())
         }
         assert.lengthOf(instances(), steps.length, output())

@@ -4,6 +4,7 @@ import { Context, Effect, Layer } from "effect"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { freePorts } from "../fixtures/freePorts.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import * as Installation from "../install/Installation.ts"
 import * as Application from "./Application.ts"
 import * as Recipes from "./Recipes.ts"
@@ -71,7 +72,7 @@ const formats = [
 layer(installed, { excludeTestServices: true, timeout: "10 minutes" })("esbuild", (it) => {
   it.effect("a bundle runs without node_modules, and the next build continues from its data", () =>
     Effect.gen(function*() {
-      const server = yield* Application.emptyDirectory
+      const server = yield* temporaryDirectory
       for (const [at, { file, flags }] of formats.entries()) {
         yield* build(shop, ...flags, `--outfile=${join(server, file)}`)
         assert.include(yield* Application.run(server, ["node", file]), `shipped order ${at + 1}\n`)
@@ -80,7 +81,7 @@ layer(installed, { excludeTestServices: true, timeout: "10 minutes" })("esbuild"
 
   it.effect.each(formats)("$file contains the thread of SqliteStorage", ({ file, flags }) =>
     Effect.gen(function*() {
-      const [server, [port]] = [yield* Application.emptyDirectory, yield* freePorts(1)]
+      const [server, [port]] = [yield* temporaryDirectory, yield* freePorts(1)]
       yield* build(onSqliteStorage(`127.0.0.1:${port}`), ...flags, `--outfile=${join(server, file)}`)
       assert.include(yield* Application.run(server, ["node", file]), "shipped order 3\n")
     }))

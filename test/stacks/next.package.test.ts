@@ -4,6 +4,7 @@ import { Effect, Fiber } from "effect"
 import { cpSync, rmSync } from "node:fs"
 import { basename, join } from "node:path"
 import { freePorts } from "../fixtures/freePorts.ts"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import * as Installation from "../install/Installation.ts"
 import * as Application from "./Application.ts"
 import * as Recipes from "./Recipes.ts"
@@ -76,19 +77,22 @@ const serve = Effect.fnUntraced(function*(directory: string) {
   const variables = { HOSTNAME: "127.0.0.1", PORT: `${port}`, NEXT_TELEMETRY_DISABLED: "1" }
   const server = yield* Application.start(directory, ["node", "server.js"], variables)
   const request = (method: string, path: string) =>
-    server.eventually(async () => (await fetch(`http://127.0.0.1:${port}${path}`, { method })).text())
+    server.eventually(
+      `${method} ${path} gets a response`,
+      async () => (await fetch(`http://127.0.0.1:${port}${path}`, { method })).text()
+    )
   return { ...server, request }
 })
 
 it.live("a standalone Next.js build serves from one node, and stops cleanly on SIGTERM", () =>
   Effect.gen(function*() {
-    const directory = yield* buildInto(yield* Application.emptyDirectory)
-    const { eventually, output, request, terminate } = yield* serve(directory)
+    const directory = yield* buildInto(yield* temporaryDirectory)
+    const { awaitOutput, output, request, terminate } = yield* serve(directory)
     assert.strictEqual(yield* request("POST", "/orders"), "shipped order 1", output())
     assert.include(yield* request("GET", "/"), "<p>shipped order 2</p>", output())
 
     const response = yield* Effect.forkChild(request("POST", "/mails"))
-    yield* eventually(() => assert.include(output(), "mail started"))
+    yield* awaitOutput("mail started")
     assert.strictEqual(yield* terminate, 143, output())
     assert.strictEqual(yield* Fiber.join(response), "queued 1", output())
     assert.deepStrictEqual(output().match(/mail \w+/g)?.join(), "mail started,mail sent", output())

@@ -7,6 +7,7 @@ import { Storage } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import * as Logs from "../fixtures/Logs.ts"
 
 export class Book extends Replicated.Service<Book>()("Book", {
   state: Schema.String,
@@ -88,7 +89,7 @@ const serve = Effect.fnUntraced(function*(container: Container) {
 })
 
 export const run = (container: Container) => {
-  const recorder = Logger.make<unknown, void>(({ message }) => void container.log.push(String(message)))
+  const recorder = Logs.logger(container.log)
   return Effect.gen(function*() {
     if (container.peers.length > 0) storeIdentity(container)
     return yield* Effect.provide(serve(container), nodeOf(container))

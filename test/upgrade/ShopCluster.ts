@@ -1,12 +1,13 @@
 /** Three members and two remote clients that run `ShopLoad.ts` as processes, on a release or on this version. */
 import { assert } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
-import { execFile, spawn } from "node:child_process"
+import { Effect } from "effect"
 import { hash } from "node:crypto"
 import { once } from "node:events"
 import { mkdirSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
+import * as Child from "../fixtures/Child.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { programOf, sources } from "../fixtures/programs.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
@@ -16,40 +17,36 @@ import type { Settings } from "./ShopLoad.ts"
 
 export const start = Effect.fnUntraced(function*(program: string, settings: Settings) {
   mkdirSync(settings.directory, { recursive: true })
-  const child = spawn(process.execPath, [program, JSON.stringify(settings)])
-  const closed = once(child, "close")
-  const stop = (signal: NodeJS.Signals) => Effect.promise(() => (child.kill(signal), closed))
-  yield* Effect.addFinalizer(() => stop("SIGKILL"))
-  const seen = { log: "", acknowledged: new Array<string>(), failed: new Array<string>() }
-  child.stderr.on("data", (chunk) => seen.log += chunk)
-  const lines = createInterface({ input: child.stdout })
+  const child = yield* Child.start(process.execPath, [program, JSON.stringify(settings)])
+  const seen = {
+    get log() {
+      return child.stderr()
+    },
+    acknowledged: new Array<string>(),
+    failed: new Array<string>()
+  }
+  const lines = createInterface({ input: child.process.stdout })
   lines.on("line", (line) => lines.emit(JSON.parse(line)[0], JSON.parse(line)[1]))
   for (const event of ["acknowledged", "failed"] as const) lines.on(event, (key) => seen[event].push(key))
-  const until = (isMet: () => boolean) =>
-    Effect.sync(() => assert.isNull(child.exitCode, seen.log)).pipe(
-      Effect.repeat({ until: isMet, schedule: Schedule.spaced(50) }),
-      Effect.timeoutOrElse({ duration: 90_000, orElse: () => Effect.die(`${settings.id} is stalled:\n${seen.log}`) })
-    )
   /** Waits for one more write of each kind. A program has at most five kinds. */
   const writes = Effect.suspend(() => {
     const wanted = seen.acknowledged.length + 5
-    return until(() => seen.acknowledged.length >= wanted)
+    const hasWritten = () => assert.isAtLeast(seen.acknowledged.length, wanted, seen.log)
+    return child.whileRunning(eventually(`${settings.id} has five more writes`, hasWritten, { every: 50 }))
   })
-  const keys = Effect.promise(async (): Promise<Array<string>> => {
-    child.stdin.write("\n")
+  const keys = child.whileRunning(Effect.promise(async (): Promise<Array<string>> => {
+    child.process.stdin.write("\n")
     return (await once(lines, "keys"))[0]
-  })
-  return { settings, seen, stop, until, writes, keys, exitCode: Effect.promise(async () => (await closed)[0]) }
+  }))
+  return { settings, seen, stop: child.stop, writes, keys, exitCode: child.exited }
 })
 
 const run = (...args: ReadonlyArray<string>) =>
-  Effect.callback<{ code: unknown; out: string; text: string }>((resume) => {
-    execFile(
-      process.execPath,
-      args,
-      (error, out, err) => resume(Effect.succeed({ code: error?.code ?? 0, out, text: out + err }))
-    )
-  })
+  Effect.map(Child.run(process.execPath, args), ({ code, stderr, stdout }) => ({
+    code,
+    out: stdout,
+    text: stdout + stderr
+  }))
 
 const checksums = (directory: string) =>
   readdirSync(directory, { recursive: true, withFileTypes: true }).filter((each) => each.isFile())

@@ -4,12 +4,12 @@ import * as Inspection from "@effect-raft/storage/Inspection"
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { TestConsole } from "effect/testing"
-import { spawn } from "node:child_process"
-import { once } from "node:events"
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { effectRaft } from "../../packages/cli/test/Directory.ts"
+import * as Child from "../fixtures/Child.ts"
 import { ifComplete } from "../fixtures/completeRun.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { copyPrograms } from "../released/Release.ts"
@@ -35,15 +35,10 @@ const startReleased = Effect.fnUntraced(function*(storage: Settings["storage"], 
     storage,
     hasLocks
   })
-  const child = spawn(earlierNode, ["--no-warnings", program, JSON.stringify(member(1))], {
-    stdio: ["ignore", "pipe", "inherit"]
-  })
-  const exited = once(child, "exit")
-  const stop = Effect.andThen(Effect.sync(() => child.kill("SIGKILL")), Effect.promise(() => exited))
-  yield* Effect.addFinalizer(() => stop)
-  yield* Effect.promise(() => Promise.race([once(child.stdout, "data"), exited]))
+  const child = yield* Child.start(earlierNode, ["--no-warnings", program, JSON.stringify(member(1))])
+  yield* child.whileRunning(eventually("n1 has taken a snapshot", () => child.stdout() !== ""))
   assert.strictEqual((yield* Inspection.inspect(member(1).path)).snapshot?.checksum, hasLocks ? 0x2144df1c : 0)
-  return { root, n1: member(1), n2: member(2), stop }
+  return { root, n1: member(1), n2: member(2), stop: child.stop("SIGKILL") }
 })
 
 it.live.each([["files", false], ["sqlite", true]] as const)(
@@ -64,8 +59,10 @@ it.live.each([["files", false], ["sqlite", true]] as const)(
       for (const name of readdirSync(root)) if (name.startsWith("n1.db")) rmSync(join(root, name))
       const { sql } = yield* start(n1)
       assert.deepStrictEqual(yield* sql`SELECT n FROM t`, [{ n: 7 }])
-      const { isSnapshotWhole } = yield* Effect.repeat(Effect.delay(Inspection.inspect(n1.path), 100), {
-        until: ({ hasWrongSnapshotChecksum }) => hasWrongSnapshotChecksum === undefined
+      const inspect = Effect.orDie(Inspection.inspect(n1.path))
+      const { isSnapshotWhole } = yield* eventually("n1 has replaced its snapshot", inspect, {
+        until: ({ hasWrongSnapshotChecksum }) => hasWrongSnapshotChecksum === undefined,
+        every: 100
       })
       assert.isTrue(isSnapshotWhole)
     }).pipe(quiet)

@@ -3,9 +3,9 @@ import { Backup, Inspection, Restoration } from "@effect-raft/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Raft } from "effect-raft"
-import { cpSync, mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { cpSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { releases, unpack } from "../released/Release.ts"
 import { type Kind, node, Notes, notes, put, putNumbered } from "./Notes.ts"
 
@@ -17,11 +17,6 @@ const numbered = (release: string, last: number) =>
   withClients.some((each) => each === release)
     ? Array.from({ length: last }, (_, index) => [`numbered ${index + 1}`, "first"])
     : []
-
-const directory = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "upgraded-"))),
-  (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
-)
 
 /** Starts a node, writes these notes, and returns all of its notes. */
 const visit = (kind: Kind, path: string, cluster: string, more: ReturnType<typeof notes> = []) =>
@@ -35,7 +30,7 @@ for (const release of releases) {
     describe(`data that ${release} wrote with ${kind === "file" ? "FileStorage" : "SqliteStorage"}`, () => {
       it.live("opens intact after a power loss, and accepts writes", () =>
         Effect.gen(function*() {
-          const path = yield* directory
+          const path = yield* temporaryDirectory
           cpSync(join(disks, kind), path, { recursive: true })
           const { damage, isUnfinished } = yield* Inspection.inspect(path)
           // SQLite ignores an incomplete transaction.
@@ -48,7 +43,7 @@ for (const release of releases) {
 
       it.live("is restored from its backup", () =>
         Effect.gen(function*() {
-          const path = join(yield* directory, "n1")
+          const path = join(yield* temporaryDirectory, "n1")
           const backup = yield* Backup.open(join(disks, `${kind}.backup`))
           const cluster = { name: "restored", members: [{ id: "n1", address: "n1" }], restoration: 1 }
           const plan = yield* Restoration.plan(backup.description, cluster, "n1")
@@ -65,7 +60,7 @@ for (const release of withClients) {
   for (const kind of ["file", "sqlite"] as const) {
     it.live(`a command applied by ${release} is deduplicated after an upgrade (${kind})`, () =>
       Effect.gen(function*() {
-        const path = yield* directory
+        const path = yield* temporaryDirectory
         cpSync(join(unpack(`${release}-disks`), kind), path, { recursive: true })
         // A node that checks its replay rejects commands until it is ready, and `putNumbered` does not retry.
         const repeat = Effect.andThen(Raft.ready, Effect.forEach([1, 2, 3], (number) => putNumbered(number, "second")))

@@ -1,9 +1,10 @@
 /** State normalization starts once all members support it, in a rolling upgrade from the last version without it. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Exit, Layer, Logger } from "effect"
+import { Effect, Exit, Layer } from "effect"
 import { Raft, Replicated } from "effect-raft"
 import { join } from "node:path"
+import * as Logs from "../fixtures/Logs.ts"
 import { importProgram, type Release } from "../released/Release.ts"
 import { Bookings } from "./Bookings.ts"
 
@@ -67,7 +68,7 @@ it("a mixed cluster applies the legacy rule without alarms, and the upgraded one
 
 it("a node that is rolled back after normalization started rejects queries and logs why", () => {
   const lines: Array<string> = []
-  const logger = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
+  const logger = Logs.into(lines)
   const running = new Map<string, keyof typeof versions>(ids.map((id) => [id, "current"]))
   const layer = (options: Raft.Options) => Layer.provide(versions[running.get(options.id) ?? "older"](options), logger)
   return Effect.runPromise(TestCluster.scenario(

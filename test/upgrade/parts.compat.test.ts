@@ -1,8 +1,9 @@
 /** Tests rolling upgrades under load that add typed services to a SQL cluster, or SQL to a cluster of services. */
 import { Backup, Restoration } from "@effect-raft/storage"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Logger, Schedule } from "effect"
+import { Effect, Fiber, Logger } from "effect"
 import { join } from "node:path"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { importProgram, partnersSince } from "../released/Release.ts"
@@ -15,9 +16,7 @@ type Node = Effect.Success<ReturnType<typeof Current.start>>
 const membersOf = (count: number) =>
   Effect.map(freePorts(count), (ports) => ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` })))
 
-const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.retry(effect, Schedule.spaced(50))
-
-const until = <E>(condition: Effect.Effect<boolean, E>) => eventually(Effect.filterOrFail(condition, (isMet) => isMet))
+const served = <A, E>(request: Effect.Effect<A, E>) => eventually("a node serves the request", request, { every: 50 })
 
 /** Adds distinct numbers through all nodes in turn. */
 const load = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, kind: Current.Kind) {
@@ -32,7 +31,7 @@ const load = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, kind: Curre
   const more = (amount: number) =>
     Effect.suspend(() => {
       const goal = acknowledged.length + amount
-      return until(Effect.sync(() => acknowledged.length >= goal))
+      return eventually(`${goal} writes are acknowledged`, () => acknowledged.length >= goal, { every: 50 })
     })
   return { acknowledged, more, stop: Fiber.interruptAll(writers) }
 })
@@ -64,16 +63,16 @@ it.live.each([["sql", "typed"], ["typed", "sql"]] as const)(
       const Released = yield* Effect.promise(() => importProgram<typeof Current>("0f91b06", program))
       const settings = { directory: yield* temporaryDirectory, cluster: "raft", members: yield* membersOf(1), at: 0 }
       const [released, file] = [yield* Released.start({ ...settings, runs: old }), join(settings.directory, "backup")]
-      yield* Effect.forEach([released[old].add(1), released.raft.snapshot, released[old].add(2)], eventually)
+      yield* Effect.forEach([released[old].add(1), released.raft.snapshot, released[old].add(2)], served)
       yield* released.stop
       yield* Backup.make({ directory: join(settings.directory, "n1"), file })
 
       const [upgraded, restored] = [yield* Current.start({ ...settings, runs: "both" }), yield* restoreAsMixed(file)]
       for (const [node, expected] of [[upgraded, [1, 2]], [restored, [1]]] as const) {
-        yield* eventually(node[added].add(3))
+        yield* served(node[added].add(3))
         // A retried write may be stored twice.
-        assert.deepStrictEqual(new Set(yield* eventually(node[old].all)), new Set(expected))
-        assert.include(yield* eventually(node[added].all), 3)
+        assert.deepStrictEqual(new Set(yield* served(node[old].all)), new Set(expected))
+        assert.include(yield* served(node[added].all), 3)
       }
     }).pipe(Effect.provide(Logger.layer([])))
 )
@@ -87,7 +86,7 @@ describe.each(partnersSince("0.4.0"))("beside %s", async (release) => {
       Effect.gen(function*() {
         const { directory, nodes, restart } = yield* clusterOf(Released, old)
         const writes = yield* load(nodes, old)
-        const snapshot = (at: number) => eventually(Effect.andThen(nodes[at]![old].all, nodes[at]!.raft.snapshot))
+        const snapshot = (at: number) => served(Effect.andThen(nodes[at]![old].all, nodes[at]!.raft.snapshot))
         yield* writes.more(10)
         // n1 is upgraded with only its log, and the others with a released snapshot.
         const inBackup = [...writes.acknowledged]
@@ -96,7 +95,7 @@ describe.each(partnersSince("0.4.0"))("beside %s", async (release) => {
         yield* Backup.make({ directory: join(directory, "n2"), file: backup })
 
         const first = yield* restart(Current, 0)
-        yield* eventually(first[old].all)
+        yield* served(first[old].all)
         assert.match(String(yield* Effect.flip(first[added].add(1))), /until all members run/)
 
         // A released node installs the snapshot of an upgraded one, and an upgraded node is rolled back.
@@ -105,35 +104,36 @@ describe.each(partnersSince("0.4.0"))("beside %s", async (release) => {
         yield* nodes[2]!.stop
         yield* writes.more(30)
         for (const at of [0, 1]) {
-          yield* until(
-            Effect.map(Effect.andThen(snapshot(at), nodes[at]!.raft.status), ({ first }) => first > last + 5)
-          )
+          yield* eventually(`n${at + 1} has compacted its log`, Effect.andThen(snapshot(at), nodes[at]!.raft.status), {
+            until: ({ first }) => first > last + 5,
+            every: 50
+          })
         }
-        for (const at of [2, 1]) yield* eventually((yield* restart(Released, at))[old].all)
+        for (const at of [2, 1]) yield* served((yield* restart(Released, at))[old].all)
 
         for (const at of [1, 2]) yield* Effect.andThen(restart(Current, at), writes.more(5))
-        yield* eventually(first[added].add(0))
+        yield* served(first[added].add(0))
         yield* writes.more(5)
         yield* writes.stop
 
         // The snapshot has both kinds now.
         yield* snapshot(1)
         yield* restart(Current, 1)
-        const stored = yield* eventually(first[old].all)
+        const stored = yield* served(first[old].all)
         assert.includeMembers([...stored], writes.acknowledged)
         assert.strictEqual(new Set(stored).size, stored.length)
         for (const node of nodes) {
-          assert.includeMembers([...yield* eventually(node[old].all)], [...stored])
-          assert.include(yield* eventually(node[added].all), 0)
-          assert.notInclude(yield* eventually(node[added].all), 1)
+          assert.includeMembers([...yield* served(node[old].all)], [...stored])
+          assert.include(yield* served(node[added].all), 0)
+          assert.notInclude(yield* served(node[added].all), 1)
           assert.isEmpty(((yield* node.raft.status).alarms ?? []).filter(({ kind }) => kind === "state"))
         }
         for (const node of nodes) yield* node.stop
 
         const restored = yield* restoreAsMixed(backup)
-        assert.includeMembers([...yield* eventually(restored[old].all)], inBackup)
-        yield* eventually(restored[added].add(2))
-        assert.include(yield* eventually(restored[added].all), 2)
+        assert.includeMembers([...yield* served(restored[old].all)], inBackup)
+        yield* served(restored[added].add(2))
+        assert.include(yield* served(restored[added].all), 2)
       }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
   )
 })

@@ -1,12 +1,14 @@
 /** Upgrades the SQL data and clusters of released versions. */
 import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
-import { Effect, Exit, Fiber, Logger, Schedule } from "effect"
+import { Effect, Exit, Fiber, Logger } from "effect"
 import { SqlClient } from "effect/sql"
 import { cpSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { isComplete } from "../fixtures/completeRun.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
+import * as Logs from "../fixtures/Logs.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { importProgram, partnersSince, type Release } from "../released/Release.ts"
 import * as Current from "./SqlNode.ts"
@@ -23,7 +25,7 @@ const versionOf = (sql: SqlClient.SqlClient) =>
   Effect.map(sql`SELECT typeof(unixepoch())`.values, ([row]) => row?.[0] === "real" ? 1 : 4)
 
 const upgraded = (sql: SqlClient.SqlClient) =>
-  Effect.repeat(versionOf(sql), { until: (version) => version === 4, schedule: Schedule.spaced(50) })
+  eventually("the format is at version 4", Effect.orDie(versionOf(sql)), { until: (found) => found === 4, every: 50 })
 
 const schema = [
   "CREATE TABLE notes (n INTEGER, value)",
@@ -104,8 +106,8 @@ it.live("a generated column that would change keeps format version 1 until its t
     yield* old.sql`INSERT INTO t VALUES ('1970-01-01 01:30')`
     yield* old.stop
 
-    const logs: Array<unknown> = []
-    const logger = Logger.layer([Logger.make(({ message }) => logs.push(message))])
+    const logs: Array<string> = []
+    const logger = Logs.into(logs)
     const start = Effect.provide(Current.start(directory, members, members[0]!), logger)
     const { sql, stop } = yield* start
     assert.deepStrictEqual(yield* Effect.provide(sql`UPDATE t SET d = d RETURNING h`, logger), [{ h: 1.5 }])
@@ -150,7 +152,7 @@ it.live.each(partnersSince("0.4.0").map((release) => ({ release, format: release
         yield* nodes[at]!.stop
         const node = nodes[at] = yield* version.start(directory, members, members[at]!)
         const goal = acknowledged.length + 20
-        yield* Effect.repeat(Effect.sleep(20), { until: () => acknowledged.length >= goal })
+        yield* eventually(`${goal} writes are acknowledged`, () => acknowledged.length >= goal)
         yield* changed(node.sql, step)
         const isLast = step === steps.length - 1
         for (const { sql } of nodes) {

@@ -1,12 +1,13 @@
 /** 0.5.0 imports a database at format version 2, and logs writes under it until every member has connected. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger, Schedule } from "effect"
+import { Effect, Logger } from "effect"
 import type { SqlClient } from "effect/sql"
 import { TestConsole } from "effect/testing"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { effectRaft } from "../../packages/cli/test/Directory.ts"
 import { exec } from "../../packages/sql/test/plainFiles.ts"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { importProgram } from "../released/Release.ts"
@@ -23,10 +24,14 @@ const write = (sql: SqlClient.SqlClient) =>
 const seenBy = (sql: SqlClient.SqlClient) => Effect.map(sql`SELECT * FROM seen`.values, (rows) => rows.flat())
 
 const upgradedSchema = (sql: SqlClient.SqlClient) =>
-  Effect.repeat(Effect.map(sql`SELECT * FROM sqlite_schema`, (rows) => JSON.stringify(rows)), {
-    until: (text) => text.includes("version4"),
-    schedule: Schedule.spaced(50)
-  })
+  eventually(
+    "the schema is at version 4",
+    Effect.map(Effect.orDie(sql`SELECT * FROM sqlite_schema`), (rows) => JSON.stringify(rows)),
+    {
+      until: (text) => text.includes("version4"),
+      every: 50
+    }
+  )
 
 it.live("the log of an imported database replays, upgrades and rolls back", () =>
   Effect.gen(function*() {

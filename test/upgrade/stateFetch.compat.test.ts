@@ -1,12 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Logger, Schedule } from "effect"
+import { Effect, Logger } from "effect"
 import { join } from "node:path"
+import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { importProgram, partnersSince } from "../released/Release.ts"
 import * as Current from "./PartsNode.ts"
 
-const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.retry(effect, Schedule.spaced(50))
+const served = <A, E>(request: Effect.Effect<A, E>) => eventually("a node serves the request", request, { every: 50 })
 
 describe.each(partnersSince("0.5.0"))("beside %s", async (release) => {
   const Released = await importProgram<typeof Current>(release, join(import.meta.dirname, "PartsNode.ts"))
@@ -18,14 +19,14 @@ describe.each(partnersSince("0.5.0"))("beside %s", async (release) => {
       const start = (version: typeof Current, at: number, runs: Current.Settings["runs"]) =>
         version.start({ directory, cluster: "raft", members, at, runs })
       const [source, old] = [yield* start(Released, 0, "both"), yield* start(Released, 1, "both")]
-      const contentOf = ({ sql, typed }: typeof source) => eventually(Effect.all([sql.all, typed.all]))
-      for (const n of [1, 2]) yield* Effect.andThen(eventually(source.typed.add(n)), eventually(source.sql.add(n)))
+      const contentOf = ({ sql, typed }: typeof source) => served(Effect.all([sql.all, typed.all]))
+      for (const n of [1, 2]) yield* Effect.andThen(served(source.typed.add(n)), served(source.sql.add(n)))
       yield* old.stop
 
       const edited = yield* start(Current, 1, "frozen")
       assert.deepStrictEqual(yield* contentOf(edited), yield* contentOf(source))
-      yield* eventually(Effect.filterOrFail(edited.raft.explain(), ({ log }) => log.snapshot > 0))
-      yield* Effect.andThen(eventually(edited.sql.add(3)), edited.stop)
+      yield* eventually("n2 has a snapshot", edited.raft.explain(), { until: ({ log }) => log.snapshot > 0, every: 50 })
+      yield* Effect.andThen(served(edited.sql.add(3)), edited.stop)
       assert.deepStrictEqual(yield* contentOf(yield* start(Released, 1, "both")), yield* contentOf(source))
     }).pipe(Effect.provide(Logger.layer([]))))
 })

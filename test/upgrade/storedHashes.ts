@@ -1,7 +1,8 @@
 /** Compares the hashes that running SQL members store with each write. */
 import { assert } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
+import { Effect } from "effect"
 import { DatabaseSync } from "node:sqlite"
+import { eventually } from "../fixtures/eventually.ts"
 
 const read = (file: string) => {
   using database = new DatabaseSync(file, { readOnly: true, timeout: 5000 })
@@ -10,13 +11,9 @@ const read = (file: string) => {
 
 /** Waits until the databases are at the same log index, and asserts that their samples and outcomes are equal. */
 export const assertEqualHashes = Effect.fnUntraced(function*(files: ReadonlyArray<string>) {
-  const [first, ...others] = yield* Effect.sync(() => files.map(read)).pipe(
-    Effect.repeat({
-      until: (rows) => new Set(rows.map((row) => row["position"])).size === 1,
-      schedule: Schedule.spaced(20)
-    }),
-    Effect.timeout("90 seconds")
-  )
+  const [first, ...others] = yield* eventually("the databases are at the same index", () => files.map(read), {
+    until: (rows) => new Set(rows.map((row) => row["position"])).size === 1
+  })
   assert.isNotEmpty(first?.["sample"])
   for (const other of others) assert.deepStrictEqual(other, first)
 })

@@ -1,9 +1,9 @@
 /** Resumes a workload that a released version left unfinished in `@effect-raft/stores`. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { cpSync, existsSync, mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { cpSync, existsSync } from "node:fs"
 import { join } from "node:path"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { releases, unpack } from "../released/Release.ts"
 import { node, resume } from "./StoredWork.ts"
 
@@ -15,10 +15,7 @@ it.live.each(disks)(
   "a workload started by %s resumes without repeating any step",
   ([, disk]) =>
     Effect.gen(function*() {
-      const directory = yield* Effect.acquireRelease(
-        Effect.sync(() => mkdtempSync(join(tmpdir(), "upgraded-"))),
-        (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
-      )
+      const directory = yield* temporaryDirectory
       cpSync(disk, directory, { recursive: true })
       assert.deepStrictEqual(yield* Effect.provide(resume, node(directory)), {
         text: "“é𝄞”",

@@ -3,12 +3,13 @@
  * that this version opens what released versions have stored for it.
  */
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber, Schedule } from "effect"
-import { execFile, spawn } from "node:child_process"
-import { once } from "node:events"
+import { Console, Effect, Fiber } from "effect"
+import { execFile } from "node:child_process"
 import { join } from "node:path"
 import { promisify } from "node:util"
+import * as Child from "../../fixtures/Child.ts"
 import { ifComplete } from "../../fixtures/completeRun.ts"
+import { eventually } from "../../fixtures/eventually.ts"
 import { freePorts } from "../../fixtures/freePorts.ts"
 import { programOf, sources } from "../../fixtures/programs.ts"
 import { temporaryDirectory } from "../../fixtures/temporaryDirectory.ts"
@@ -31,45 +32,36 @@ const request = <A>(port: number, path: string) =>
     return JSON.parse(text)
   })
 
-const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.retry(effect, Schedule.spaced(20))
-
 /** A member's process, and a client that sends each deposit to that member once. */
 const makeMember = Effect.fnUntraced(function*(cwd: string, id: string, port: number) {
   const acknowledged: Array<string> = []
   let sent = 0
-  let stop = (_signal: NodeJS.Signals): Effect.Effect<unknown> => Effect.void
-  let log = ""
-  yield* Effect.addFinalizer(() => stop("SIGKILL"))
+  const children: Array<Child.Child> = []
+  const running = () => children.at(-1) ?? assert.fail(`${id} has not started`)
+  const log = () => children.map(({ stderr }) => stderr()).join("")
 
-  const start = (store: Store) =>
-    Effect.sync(() => {
-      const child = spawn(process.execPath, [store === "disk" ? current : released, id, store, String(port)], {
-        cwd,
-        stdio: ["ignore", "ignore", "pipe"]
-      })
-      child.stderr.on("data", (chunk) => log += chunk)
-      const exited = once(child, "exit")
-      stop = (signal) => Effect.promise(() => (child.kill(signal), exited))
-    })
+  const start = Effect.fnUntraced(function*(store: Store) {
+    const args = [store === "disk" ? current : released, id, store, String(port)]
+    children.push(yield* Child.start(process.execPath, args, { cwd }))
+  })
   const deposit = Effect.suspend(() => {
     const name = `${id}-${sent++}`
     return Effect.map(request(port, `/deposit/${name}`), () => acknowledged.push(name))
   })
-  const inTime = <A>(effect: Effect.Effect<A, unknown>) =>
-    Effect.timeoutOrElse(eventually(effect), {
-      duration: 30_000,
-      orElse: () => Effect.die(new Error(`${id} does not serve requests:\n${log}`))
-    })
+  const inTime = <A>(attempt: Effect.Effect<A, unknown>) =>
+    Effect.suspend(() => running().whileRunning(eventually(`${id} serves requests`, attempt, { within: 30_000 }))).pipe(
+      Effect.tapDefect(() => Console.error(log()))
+    )
   const report = Effect.tap(
     inTime(request<Report>(port, "/report")),
-    ({ alarms }) => Effect.sync(() => assert.deepStrictEqual(alarms, [], log))
+    ({ alarms }) => Effect.sync(() => assert.deepStrictEqual(alarms, [], log()))
   )
-  const serve = inTime(Effect.suspend(() => {
+  const serve = Effect.suspend(() => {
     const goal = acknowledged.length + 10
-    return Effect.repeat(Effect.sleep(10), { until: () => acknowledged.length >= goal })
-  }))
+    return inTime(Effect.sync(() => acknowledged.length >= goal))
+  })
   const restart = (store: Store, signal: NodeJS.Signals) =>
-    report.pipe(Effect.andThen(() => stop(signal)), Effect.andThen(start(store)))
+    report.pipe(Effect.andThen(() => running().stop(signal)), Effect.andThen(start(store)))
   const load = Effect.forever(Effect.andThen(Effect.ignore(deposit), Effect.sleep(10)))
   const snapshot = inTime(request(port, "/snapshot"))
   return { acknowledged, deposit: inTime(deposit), load, report, restart, serve, snapshot, start }
