@@ -16,12 +16,13 @@
 #        kubectl delete -f kubernetes.yaml --cascade=foreground
 #        kubectl delete pvc -l app=jobs
 #
-# 3. Restore the backup, under a cluster name that you have not used before.
+# 3. Restore the backup, under a cluster name that you have not used before. Replace NAMESPACE with the pods'
+#    namespace, so that jobs-0 has the address that kubernetes.yaml gives it.
 #
 #        kubectl create -f kubernetes-restore.yaml -l step=restore
 #        kubectl wait pod/jobs-restore --for=condition=Ready --timeout=5m
 #        kubectl exec jobs-restore -- npx effect-raft restore /backups/FILE /data \
-#          --cluster jobs-restored --members jobs-0=jobs-0.jobs:7101 --only jobs-0
+#          --cluster jobs-restored --members jobs-0=jobs-0.jobs.NAMESPACE.svc:7101 --only jobs-0
 #        kubectl delete pod jobs-restore
 #
 # 4. Give the nodes and the backups that name, and start them. Set it in your remote clients too.

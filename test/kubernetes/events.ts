@@ -121,7 +121,7 @@ const restore = async (trial: Trial) => {
   await backUp("before")
   let newest = ""
   for (const command of commandsIn(restoreManifest)) {
-    const output = await namespace.kubectl(command.replace("FILE", newest))
+    const output = await namespace.kubectl(command.replace("FILE", newest).replace("NAMESPACE", namespace.name))
     newest = output.match(/^jobs-.*\.backup$/gm)?.at(-1) ?? newest
   }
   await trial.settle()
