@@ -42,13 +42,25 @@ describe("the performance page", () => {
     const page = Report.print([{
       ...Report.read(join(docs, "performance"), "durable"),
       contestants: [{ name: "peer", settings: "" }, { name: "bare", settings: "", isFloor: true }],
-      ratios: [{ ...ratio, against: "peer" }, ratio, { ...ratio, unit: "CPU µs", median: 3.31 }]
+      ratios: [{ ...ratio, against: "peer" }, ratio, { ...ratio, unit: "CPU µs", median: 3.31, low: 3, high: 12 }]
     }])
 
-    assert.deepStrictEqual(page.split("\n").filter((line) => line.startsWith("**")), [
-      "**Slower than peer:** 1 client (0.45 ×).",
-      "**Ratio to the floor, bare:** 1 client, writes/s (0.45 ×); 1 client, CPU µs (3.3 ×)."
+    assert.deepStrictEqual(page.split("\n").filter((line) => /^\*\*|^\|.*(×|against)/.test(line)), [
+      "|  | against peer | against bare, the floor |",
+      "| 1 client, writes/s | 0.45 × (0.40–0.50) | 0.45 × (0.40–0.50) |",
+      "| 1 client, CPU µs |  | 3.3 × (3.0–12) |",
+      "**Slower than peer:** 1 client (0.45 ×)."
     ])
+    assert.include(page, "effect-raft is ahead above 1 for a rate, and below 1 for a time or a size.")
+  })
+
+  it("has every recorded ratio, and those that the README quotes", async () => {
+    const cells: ReadonlyArray<string> = Report.print(all()).match(/(?<=\| )[\d.,]+ ×/g) ?? []
+    const quoted = (await readFile(join(docs, "../README.md"), "utf8")).match(/[\d.]+ ×/g) ?? []
+
+    assert.lengthOf(cells, all().flatMap(({ ratios }) => ratios).length)
+    assert.isNotEmpty(quoted)
+    assert.deepStrictEqual(quoted.filter((ratio) => !cells.includes(ratio)), [])
   })
 
   it("records a measured table with its commit, and keeps the other tables", async ({ onTestFinished }) => {
