@@ -21,7 +21,9 @@ Server.signalsStop.pipe(
   Layer.provide(HttpRouter.serve(Layer.merge(routes, RemoteSql.route), { disableLogger: true })),
   Layer.provide([Server.layer, Receipts.layer, Totals.layer, Legacy.layer]),
   Layer.provide(SqlQueue.layer({ lockExpiration: "10 seconds" })),
-  Layer.provide(RaftNode.layer([Sql.service(), ...Legacy.services], { directory, migrate })),
+  Layer.provide(RaftNode.serve([Sql.service(), ...Legacy.services], { migrate })),
+  Layer.provide([RaftNode.layerFiles, RaftNode.layerTcp()]),
+  Layer.provide(RaftNode.layerSettings({ directory })),
   Layer.launch,
   Logging.provide(),
   NodeRuntime.runMain({ teardown: Raft.teardown })

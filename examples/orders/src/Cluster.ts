@@ -25,7 +25,10 @@ const runnerAt = (number: number) => ({
  * supervisor that restarts it.
  */
 export const layerRunner = (number: number, directory: string) => {
-  const node = RaftNode.layer(Stores.services, { directory, id: `n${number}`, members })
+  const node = RaftNode.serve(Stores.services).pipe(
+    Layer.provide([RaftNode.layerFiles, RaftNode.layerTcp()]),
+    Layer.provide(RaftNode.layerSettings({ directory, id: `n${number}`, members }))
+  )
   const stores = Layer.provideMerge(Stores.layerStores({ lockExpiration }), node)
   return ClusterWorkflowEngine.layer.pipe(
     Layer.provideMerge(NodeClusterSocket.layer({ storage: "byo", shardingConfig: runnerAt(number) })),
