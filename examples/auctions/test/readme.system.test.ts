@@ -99,7 +99,7 @@ const rehearseFee = Effect.fn(function*(readme: Effect.Success<typeof Readme.mak
 })
 
 const rehearseOnBackup =
-  "npx effect-raft rehearse HEAD src/service/Auctions.ts --backup .data/before.backup # does not roll back"
+  "npx effect-raft rehearse HEAD src/service/Auctions.ts --backup .data/before.backup # cannot be rolled back"
 
 it.live.skipIf(!Readme.hasTools)(
   "conserves money, rejects late bids and delivers every event through deploys and crashes, and restores a backup",

@@ -9,7 +9,7 @@ import { printable } from "./values/printer.ts"
 
 export interface Rollback {
   readonly isPossible: boolean
-  /** Why a rollback is impossible, or until when it is possible. Absent if the deploy always rolls back. */
+  /** Why a rollback is impossible, or until when it is possible. Absent if a rollback is always possible. */
   readonly reason?: string
 }
 
