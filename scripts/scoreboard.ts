@@ -12,6 +12,7 @@
  *     simulate.json    { command, seeds, operations, faults }   pnpm simulate --json FILE
  *     torture.json     { hours, failures, runs, counts }        pnpm torture --json FILE
  *     routine.json     a table for each database size           pnpm torture --only routine --json FILE
+ *     kubernetes.json  { passed, failed }                       pnpm torture --only kubernetes --json FILE
  *
  * After a failed torture run, add a `cause` to its entry in `failures`.
  */
@@ -68,7 +69,14 @@ export interface RoutineRun extends MeasuredCommit.Measured {
   readonly table: ReadonlyArray<string>
 }
 
+/** The names of the events of `test/kubernetes/events.ts`, by their result. */
+export interface KubernetesRun extends MeasuredCommit.Measured {
+  readonly passed: ReadonlyArray<string>
+  readonly failed: ReadonlyArray<string>
+}
+
 export interface Figures {
+  readonly kubernetes?: KubernetesRun | undefined
   /** By the size of the database in megabytes. */
   readonly routine?: Readonly<Record<string, RoutineRun>> | undefined
   readonly tests: Tests | undefined
@@ -88,17 +96,19 @@ export const figuresIn = (folder: string): Figures => ({
   mutants: load(folder, "mutants"),
   model: load(folder, "model"),
   simulate: load(folder, "simulate"),
+  kubernetes: load(folder, "kubernetes"),
   routine: load(folder, "routine"),
   torture: load(folder, "torture")
 })
 
 /** The commits on which the figures of each file were measured. */
-export const commitsOf = ({ model, mutants, simulate, tests, torture }: Figures) => ({
+export const commitsOf = ({ kubernetes, model, mutants, simulate, tests, torture }: Figures) => ({
   tests: tests?.commits ?? [],
   mutants: mutants?.mutants.map(({ commit }) => commit) ?? [],
   model: model?.commits ?? [],
   simulate: simulate?.commits ?? [],
-  torture: torture?.commits ?? []
+  torture: torture?.commits ?? [],
+  ...kubernetes && { kubernetes: kubernetes.commits }
 })
 
 // ---- page generation ----
@@ -140,9 +150,12 @@ const ofSimulation = ({ failed, faults, operations, seeds, undecided }: Simulate
 const ofTorture = ({ failed, hours, runs }: Torture.Tally): string =>
   `${format(total(runs))} runs in ${format(hours)} hours; ${format(failed)} failed`
 
+const ofKubernetes = ({ failed, passed }: KubernetesRun): string =>
+  `${passed.length} of ${passed.length + failed.length} events passed`
+
 /** The summary table: each method, its extent, its commits, and the command to repeat it. */
 const summary = (figures: Figures): string => {
-  const { model, mutants, simulate, tests, torture } = figures
+  const { kubernetes, model, mutants, simulate, tests, torture } = figures
   const commits = commitsOf(figures)
   return table(
     ["method", "result", "commit", "command"],
@@ -183,11 +196,16 @@ const summary = (figures: Figures): string => {
       torture === undefined ? missing : ofTorture(torture),
       MeasuredCommit.range(commits.torture),
       "`pnpm torture`"
+    ], [
+      "**Kubernetes**: [the template](#the-kubernetes-template) on a real control plane, through drains, rollouts and a restore",
+      kubernetes === undefined ? "no run is recorded" : ofKubernetes(kubernetes),
+      MeasuredCommit.range(commits.kubernetes ?? []),
+      "`pnpm torture --only kubernetes`"
     ]]
   )
 }
 
-const aboutFailures = ({ simulate, torture }: Figures): ReadonlyArray<string> => {
+const aboutFailures = ({ kubernetes, simulate, torture }: Figures): ReadonlyArray<string> => {
   const items = (torture?.failures ?? []).map(({ cause = "The cause is not known.", commit, seed, suite, test }) =>
     `- **Torture suite \`${suite}\`, ${test}**, with seed ${seed} on ${MeasuredCommit.range([commit])}. ${cause}`
   )
@@ -195,6 +213,9 @@ const aboutFailures = ({ simulate, torture }: Figures): ReadonlyArray<string> =>
     items.push(
       `- **Deterministic simulation**: ${simulate.failed} failed. \`${simulate.command}\` prints each failure.`
     )
+  }
+  for (const event of kubernetes?.failed ?? []) {
+    items.push(`- **Kubernetes**: \`pnpm torture --only kubernetes --events ${event}\` failed.`)
   }
   return items.length === 0 ? [] : ["## Failures", items.join("\n")]
 }

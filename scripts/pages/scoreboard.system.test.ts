@@ -1,5 +1,6 @@
 /** Tests the generated evidence and mutants pages. */
 import { assert, describe, it } from "@effect/vitest"
+import * as Assumptions from "effect-raft/shared/Assumptions"
 import { readFileSync } from "node:fs"
 import { mutants } from "../mutants/all.ts"
 import * as Findings from "../mutation/findings.ts"
@@ -23,7 +24,21 @@ describe("the evidence page", () => {
     })
 
     assert.strictEqual(nothing.match(/not measured/g)?.length, 7)
+    assert.include(nothing, "| no run is recorded |  | `pnpm torture --only kubernetes` |")
     assert.notInclude(nothing, "##")
+  })
+
+  it("names the versions of Effect that the code, the manifest and the guide name", () => {
+    const read = (path: string) => readFileSync(new URL(path, root), "utf8")
+    const { devDependencies, peerDependencies } = JSON.parse(read("packages/stores/package.json"))
+    const oldest = `${peerDependencies.effect.replace("^", "")} or later`
+    const tested = Assumptions.describe({ dependency: "effect", detail: "" }, "").split(": ").at(-1)
+
+    for (const versions of [devDependencies.effect, tested]) {
+      assert.include(Scoreboard.current(), `| \`effect\` ${versions}`)
+    }
+    assert.include(Scoreboard.current(), `| the stores | \`effect\` ${oldest}`)
+    assert.include(read("docs/guide/limits.md"), oldest)
   })
 
   it("names each failure, the exhaustive searches and the commits", () => {
@@ -37,6 +52,7 @@ describe("the evidence page", () => {
         files: { "a.test.ts": { walks: 2 }, "b.test.ts": { walks: 3 } }
       },
       mutants: undefined,
+      kubernetes: { commits, passed: ["resize", "drains"], failed: ["restore"] },
       model: {
         commits,
         bound: 2_000_000,
@@ -74,6 +90,8 @@ describe("the evidence page", () => {
     assert.include(reported, "0 steps of 5 clusters")
     assert.include(reported, "17 faults; 1 failed, 2 undecided | `aaaaaaaa` (2026-02-01) |")
     assert.include(reported, "1,230 runs in 6 hours; 2 failed | `bbbbbbbb+` (2026-01-01) to `aaaaaaaa` (2026-02-01) |")
+    assert.include(reported, "| 2 of 3 events passed | `aaaaaaaa` (2026-02-01) |")
+    assert.include(reported, "`pnpm torture --only kubernetes --events restore` failed.")
     assert.include(reported, "walks (1,200), damage (30)")
   })
 })

@@ -4,9 +4,10 @@
  */
 import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { availableParallelism, tmpdir } from "node:os"
 import { join } from "node:path"
+import * as MeasuredCommit from "../../scripts/pages/measuredCommit.ts"
 import { results } from "../released/Release.ts"
 import { events } from "./events.ts"
 import { buildCurrentImage, buildPreviousImage } from "./images.ts"
@@ -14,6 +15,7 @@ import { isolation, unmetRequirements } from "./requirements.ts"
 
 export interface Flags {
   readonly events?: string | undefined
+  readonly json?: string | undefined
   readonly parallel?: string | undefined
 }
 
@@ -33,6 +35,7 @@ export const run = async (flags: Flags): Promise<number> => {
   const interrupted = Promise.race(
     ["SIGINT", "SIGTERM", "SIGHUP"].map((signal) => new Promise((resolve) => process.on(signal, resolve)))
   )
+  const commit = MeasuredCommit.current()
   const logs = join(results, "kubernetes", new Date().toISOString().replaceAll(":", "-"))
   const work = mkdtempSync(join(tmpdir(), "effect-raft-kubernetes-"))
   try {
@@ -41,7 +44,7 @@ export const run = async (flags: Flags): Promise<number> => {
     if (names.includes("upgrade")) buildPreviousImage(join(work, "images"))
     mkdirSync(logs, { recursive: true })
     console.log(`Running ${names.join(", ")}. The logs are in ${logs}`)
-    const program = [process.execPath, join(import.meta.dirname, "inside.ts"), work, logs, parallel, ...names]
+    const program = [process.execPath, join(import.meta.dirname, "inside.ts"), work, logs, commit, parallel, ...names]
     // Detached, so that Ctrl-C reaches only this process, which then waits until the namespaces are empty.
     const child = spawn("unshare", [...isolation, ...program], {
       detached: true,
@@ -49,6 +52,9 @@ export const run = async (flags: Flags): Promise<number> => {
     })
     void interrupted.then(() => child.stdin.end())
     await once(child, "exit")
+    // A run that was interrupted, or whose cluster did not start, has no result.
+    const result = join(logs, "result.json")
+    if (flags.json !== undefined && existsSync(result)) copyFileSync(result, flags.json)
     return child.exitCode ?? 1
   } finally {
     rmSync(work, { recursive: true, force: true })
