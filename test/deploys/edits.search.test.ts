@@ -9,11 +9,15 @@ import * as Seeds from "../fixtures/Seeds.ts"
 import { edits } from "./edits.ts"
 import { rollOut } from "./rollout.ts"
 
+/** The rollback of these rows depends on the stored values: see `optionalRowField.test.ts` and the rehearsal tests. */
+const dependsOnValues = ["add an optional row field", "add a variant to a union in the state"]
+
 it("the guide lists these edits, and says which roll back", () => {
   const page = readFileSync(new URL("../../docs/guide/edits.md", import.meta.url), "utf8")
   const [, table = ""] = /^\| edit .*\n\| --- .*\n((?:\| .*\n)+)/m.exec(page) ?? []
+  const rows = [...table.matchAll(/^\| (.*?) \|.*\| (yes|no)\b.* \|$/gm)]
   assert.deepStrictEqual(
-    [...table.matchAll(/^\| (.*?) \|.*\| (yes|no)\b.* \|$/gm)].map(([, name, rollsBack]) => [name, rollsBack]),
+    rows.map(([, name, rollsBack]) => [name, rollsBack]).filter(([name = ""]) => !dependsOnValues.includes(name)),
     Object.entries(edits).map(([name, { stopsRollback }]) => [name, stopsRollback ? "no" : "yes"])
   )
 })

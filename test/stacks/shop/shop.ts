@@ -12,10 +12,12 @@ const queue = PersistedQueue.make({ name: "orders", schema: Schema.Int })
 
 const worker = QueueWorker.make({ queue, execute: (order) => Shipments.use((shipments) => shipments.Ship({ order })) })
 
-const node = RaftNode.layer([Shipments.layer, Sql.service()], {
-  directory: "data",
-  migrate: SqlClient.SqlClient.use((sql) => sql`CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY)`)
-})
+const migrate = SqlClient.SqlClient.use((sql) => sql`CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY)`)
+
+const node = RaftNode.serve([Shipments.layer, Sql.service()], { migrate }).pipe(
+  Layer.provide([RaftNode.layerFiles, RaftNode.layerTcp()]),
+  Layer.provide(RaftNode.layerSettings({ directory: "data" }))
+)
 
 export const layer = worker.pipe(Layer.provideMerge(SqlQueue.layer()), Layer.provideMerge(node))
 
