@@ -107,8 +107,8 @@ describe("a development server", () => {
           "vite.config.js": viteConfig,
           ...migration(0)
         })
-        const server = yield* Application.start(directory, [each.tool, ...each.args])
-        const { awaitOutput, eventually, output, terminate } = server
+        const started = yield* Application.start(directory, [each.tool, ...each.args])
+        const { awaitOutput, eventually, output, terminate } = started
         const instances = () => output().match(/(?<=evaluated )\S+/g) ?? []
 
         for (const { edit, ...expected } of steps) {
