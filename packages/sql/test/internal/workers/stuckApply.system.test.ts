@@ -24,10 +24,10 @@ const stuckAlarms = ({ raft }: Node) =>
 const answerTo = <A, E>(query: Effect.Effect<A, E>) => eventually("the member answers a query", query, { every: 200 })
 
 const untilStuck = (node: Node) =>
-  eventually(`${node.id} is stuck`, stuckAlarms(node), { until: ({ length }) => length > 0, every: 50 })
+  eventually("the member is stuck", stuckAlarms(node), { until: ({ length }) => length > 0, every: 50 })
 
 const untilUnstuck = (node: Node) =>
-  eventually(`${node.id} is no longer stuck`, stuckAlarms(node), { until: ({ length }) => length === 0, every: 50 })
+  eventually("the member is no longer stuck", stuckAlarms(node), { until: ({ length }) => length === 0, every: 50 })
 
 /** Appends a statement to the log without a trial, and returns the alarm that it causes on every node. */
 const poison = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, sql: string, ...params: ReadonlyArray<string>) {

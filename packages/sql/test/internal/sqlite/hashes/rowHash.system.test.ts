@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { SqliteConnection } from "../../../../src/internal/sqlite/connection/sqliteConnection.ts"
 import { Executor } from "../../../../src/internal/sqlite/database/executor.ts"
 import { runChecked } from "../../../../src/internal/sqlite/hashes/legacy/format4/writtenRows.ts"
@@ -14,7 +15,6 @@ const source = (path: string) => JSON.stringify(new URL(`../../../../src/interna
 
 const program = `
 import { DatabaseSync } from "node:sqlite"
-import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import { SqliteConnection } from ${source("sqlite/connection/sqliteConnection.ts")}
 import { RowHash } from ${source("sqlite/hashes/rowHash.ts")}
 const database = new DatabaseSync(":memory:")
