@@ -1,5 +1,5 @@
 /**
- * A node whose clients write, and then read at each consistency level.
+ * A node whose clients read at each consistency level.
  *
  *     node reads.ts <id> <directory> <port,port,port> <milliseconds> <clients>
  *
@@ -7,7 +7,7 @@
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect } from "effect"
-import { commandOf, Counter } from "./Counter.ts"
+import { Counter } from "./Counter.ts"
 import * as Load from "./Load.ts"
 import * as Member from "./member.ts"
 
@@ -19,7 +19,6 @@ const program = Effect.gen(function*() {
   yield* Member.untilLeader
   const service = yield* Counter
   const workloads = {
-    writes: commandOf(service, 16),
     ReadIndex: service.Total(),
     lease: service.Total({}, { consistency: "lease" }),
     stale: service.Total({}, { consistency: "stale" })

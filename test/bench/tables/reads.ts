@@ -1,4 +1,4 @@
-/** Reads on the leader, compared with writes on the same cluster. */
+/** Reads on the leader, at each consistency level. */
 import { join } from "node:path"
 import * as Cluster from "../Cluster.ts"
 import type { Load } from "../nodes/Load.ts"
@@ -7,7 +7,7 @@ import { ours } from "../Statistics.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/reads.ts")
-const workloads = 4
+const workloads = 3
 
 const lengthOf = ({ isQuick }: Options): number => isQuick ? 1000 : 2000
 
@@ -33,7 +33,6 @@ export const reads: Table = {
       options.flags["clients"]
     } clients in the leader's process. Each workload is `
     + `measured for ${lengthOf(options)} ms after a warm-up of a quarter of that, and after three unmeasured passes. `
-    + `Writes, shown for comparison, are 16 B and fsynced by a quorum. `
     + `A query returns a number.`,
   rounds: { full: 3, quick: 1 },
   flags: { clients: "256" },
