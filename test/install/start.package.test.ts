@@ -15,6 +15,7 @@ const variables = {
   ...author,
   // `npx` must find each program in the installation.
   npm_config_offline: "true",
+  LOG_FORMAT: "json",
   RAFT_ELECTION_TIMEOUT: `${busyMachine.electionTimeout} ms`,
   RAFT_MAX_DISK_STALL: `${busyMachine.maxDiskStall} ms`,
   RAFT_REQUEST_TIMEOUT: `${busyMachine.requestTimeout} ms`
@@ -25,6 +26,9 @@ const isInstallation = (command: string): boolean => /^(npx -y pnpm@12 .* packag
 
 const registryPackagesOf = (command: string): ReadonlyArray<string> =>
   /^npm install (.*)/.exec(command)?.[1]?.split(" ").filter((word) => !/^[-/]/.test(word)) ?? []
+
+/** The shared installation has no compiler, so the workspace's own takes its place. */
+const compiler = { name: "typescript", command: "npx tsc" }
 
 const applyDiff = (file: string, diff: string): void => {
   const without = (sign: string) =>
@@ -48,10 +52,11 @@ it.live("the first service is tested, runs on three nodes and is upgraded, as th
     let output = ""
 
     const type = Effect.fnUntraced(function*(command: string) {
-      for (const name of registryPackagesOf(command)) {
+      for (const name of registryPackagesOf(command).filter((name) => name !== compiler.name)) {
         assert.isTrue(existsSync(join(dirname(directory), "node_modules", name)), `${name} is not installed`)
       }
       if (isInstallation(command)) return
+      if (command === compiler.command) return assert.strictEqual(typeErrorsIn(project), "")
       output = yield* terminal.run(command)
       yield* Console.log(`$ ${command}\n${output}`)
       const [, expected] = / # (.*)/.exec(command) ?? []
@@ -61,11 +66,12 @@ it.live("the first service is tested, runs on three nodes and is upgraded, as th
     for (const [, language, block = ""] of page.matchAll(/^```(\w*)\n(.*?)\n```$/gms)) {
       if (language === "sh") yield* Effect.forEach(block.split("\n"), type)
       else if (language === "text") assert.include(output, block)
+      else if (language === "json") Application.write(project, { "tsconfig.json": block })
       else if (language === "diff") applyDiff(join(project, "src/Shop.ts"), block)
       else Application.write(project, { [projectFileOf(block) ?? assert.fail(`no file name in ${block}`)]: block })
     }
 
     assert.isTrue(existsSync(join(project, "v1.backup")))
-    Application.write(project, Application.strictProject)
+    assert.include(readFileSync(join(project, "n1.log"), "utf8"), `"level":"INFO"`)
     assert.strictEqual(typeErrorsIn(project), "")
   }))
