@@ -53,7 +53,7 @@ export const outline = (sql: string): string => {
   for (const { end, start, word } of scan(text)) {
     // Stop at the first string, because its end is unknown if the quotes are unbalanced.
     isDone ||= word.startsWith("'")
-    const isKeyword = !isDone && keywords.has(word) && previous !== "distinct"
+    const isKeyword: boolean = !isDone && keywords.has(word) && previous !== "distinct"
     const isName: boolean = !isDone && !isKeyword && isNameNext && /^["`[a-z_\u0080-\uffff]/.test(word)
     if (isKeyword || isName) words.push(isKeyword ? word.toUpperCase() : text.slice(start, end))
     else if (words.at(-1) !== ellipsis) words.push(ellipsis)
