@@ -1,6 +1,6 @@
 /**
  * Project-specific lint checks: the sizes of files, functions and comments, names, vocabulary, direct use of time and
- * randomness, casts that suppress type errors, citations, and the rules in `testRules.ts` and `guideRules.ts`.
+ * randomness, casts that suppress type errors, citations, and the rules in `checks`.
  *
  * Each check is a row in `rules`: the files that it applies to, and a function that finds the violations in one file.
  */
@@ -11,7 +11,9 @@ import { moduleState } from "./checks/moduleState.ts"
 import { sections } from "./checks/sections.ts"
 import { readSources, report, type Sources, type Violation } from "./checks/sources.ts"
 import { type Module, parseAll } from "./checks/syntax.ts"
+import { bypassedKit } from "./checks/testKit.ts"
 import { misplacedTests, nondeterministicUnitTests } from "./checks/testRules.ts"
+import { tuplesOfNames } from "./checks/tuples.ts"
 import { findRetiredWords } from "./checks/vocabulary.ts"
 import { engine, engineFile } from "./layers.ts"
 import * as Wrap from "./wrap.ts"
@@ -36,6 +38,7 @@ const engineFiles = /^packages\/raft\/src\/engine\//
 const packageSources = /^packages\/[^/]+\/src\//
 const nonTestSources = /^(packages\/[^/]+\/src|examples\/[^/]+\/src|scripts)\/.*(?<!\.test)\.ts$/
 const tests = /\.test\.ts$/
+const testsAndFixtures = /(^|\/)test\/|\.test\.ts$/
 const everything = /\.ts$/
 
 /** Finds all violations in `sources`, which is the whole project or a test fixture. */
@@ -194,12 +197,14 @@ const citations = ({ lineAt, text }: Module): ReadonlyArray<Line> =>
 const rules: ReadonlyArray<Rule> = [
   { files: nonTestSources, find: fileLength },
   { files: nonTestSources, find: functionLengths },
+  { files: nonTestSources, find: tuplesOfNames },
   { files: everything, find: genericName },
   { files: everything, find: typeSuppressions },
   { files: everything, find: todoComments },
   { files: everything, find: longComments },
   { files: everything, find: retiredWords },
   { files: tests, find: skippedTests },
+  { files: testsAndFixtures, find: bypassedKit },
   { files: packageSources, find: directTimeOrRandom },
   { files: packageSources, find: moduleState },
   { files: engineFiles, find: impure },

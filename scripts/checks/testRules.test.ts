@@ -70,3 +70,16 @@ it("a test may be in a folder named after its module, or next to its fixture", (
     "packages/a/test/data/Locks.test.ts:1: packages/a/src/data does not exist"
   ])
 })
+
+describe("a test or fixture", () => {
+  it.each([
+    ["spawn", `import { spawn as start } from "node:child_process"`, "test/fixtures/Child.ts"],
+    ["mkdtemp", `import { mkdtemp } from "node:fs/promises"`, "test/fixtures/temporaryDirectory.ts"],
+    ["mkdtempSync", `import * as fs from "node:fs"\nfs.mkdtempSync(prefix)`, "test/fixtures/temporaryDirectory.ts"]
+  ])("may not call %s, unlike the kit and the listed exceptions", (name, text, kit) => {
+    const allowed = { [kit]: text, "test/bench/a.ts": text, "scripts/a.ts": text }
+    assert.deepStrictEqual(violations({ "packages/a/test/Nodes.ts": text, ...allowed }), [
+      `packages/a/test/Nodes.ts:1: ${name} bypasses the tests' kit`
+    ])
+  })
+})

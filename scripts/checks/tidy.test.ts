@@ -40,6 +40,17 @@ describe("tidy", () => {
     assert.deepStrictEqual(found.map((message) => /its own (\w+)/.exec(message)?.[1]), ["a", "b", "c", "d"])
   })
 
+  it("rejects tuples of unrelated names in sources, but no swap and no spread", () => {
+    const rejected = ["const [a, b] = [1, 2]", "const [c, d] = [1, 2] as const", "if (a) [e, f] = [a, b]"]
+    const accepted = ["if (a) [e, f] = [f, e]", "const [g, h] = [a, ...all]", "const [i, j] = [a, b].map(twice)"]
+    const text = [...rejected, ...accepted].join("\n")
+    const found = violations({ "examples/kv/src/a.ts": text, "examples/kv/test/a.test.ts": text })
+    assert.deepStrictEqual(
+      found.map((each) => each.split(": a tuple pairs")[0]),
+      [1, 2, 3].map((line) => `examples/kv/src/a.ts:${line}`)
+    )
+  })
+
   it("rejects the index of the Node platform in modules, JSDoc examples and Markdown", () => {
     const from = `from "@effect/platform-node"`
     const found = violations({
