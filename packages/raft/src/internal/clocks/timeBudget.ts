@@ -1,8 +1,9 @@
 /** Measures recurring background work, such as hashing or saving a state, and limits it to 1% of the time. */
 import type { EngineClock } from "./engineClock.ts"
 
-/** The burst allowance, in milliseconds of work, lets the first runs on a small state start without delay. */
 const fraction = 0.01
+
+/** The burst allowance, in milliseconds of work, lets the first runs on a small state start without delay. */
 const burstMillis = 500
 
 export class TimeBudget {

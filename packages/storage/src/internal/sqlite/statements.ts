@@ -30,8 +30,10 @@ export class FailureError extends Error {
   }
 }
 
-/** SQLITE_CORRUPT and SQLITE_NOTADB. */
+/** `SQLITE_CORRUPT`. */
 const malformed = 11
+
+/** `SQLITE_NOTADB`. */
 const noDatabase = 26
 
 export const failureOf = (path: string, cause: unknown): Failure => {

@@ -58,6 +58,7 @@ const maxRounds = 4
 /** The rows wait for this member's report, and then as long again for the others, within these milliseconds. */
 const minWait = 1000
 const maxWait = 600_000
+
 const pollInterval = 50
 
 /** Lets a report outlast a leader change. */

@@ -54,8 +54,10 @@ export const hasStamp = (file: string, stamp: Stamp, files: Files): boolean => {
     stamp.modifiedAt === Number(main.mtimeNs)
 }
 
-/** The header's write version in WAL mode, and the page type of a table's leaf. */
+/** The header's write version in WAL mode. */
 const walMode = 2
+
+/** The page type of a table's leaf. */
 const tableLeaf = 0x0d
 
 /** The size in bytes of each of SQLite's serial types 0 to 9. Types 8 and 9 are the constants 0 and 1. */

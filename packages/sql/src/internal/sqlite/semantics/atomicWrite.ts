@@ -11,8 +11,10 @@ const end = `RELEASE ${savepoint}`
 /** Undoes the work so far inside `atomically`. */
 export const undo = `ROLLBACK TO ${savepoint}`
 
-/** `SQLITE_CONSTRAINT`, and `SQLITE_CONSTRAINT_DATATYPE` for a value that a `STRICT` table rejects. */
+/** `SQLITE_CONSTRAINT`. */
 const constraint = 19
+
+/** `SQLITE_CONSTRAINT_DATATYPE`, for a value that a `STRICT` table rejects. */
 const wrongType = 3091
 
 /**

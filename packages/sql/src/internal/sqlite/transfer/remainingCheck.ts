@@ -11,8 +11,10 @@ import type { Check } from "../integrity/integrity.ts"
 /** The rows of an import count as the effect of the first log entry, which is never a command. */
 export const importedPosition = { term: 1, index: 1 }
 
-/** The offset of the write version in a database's header, and its value in WAL mode. */
+/** The offset of the write version in a database's header. */
 const writeVersionAt = 18
+
+/** The write version in WAL mode. */
 const walVersion = 2
 
 const isInWalMode = (file: string): boolean => bytesAt(file, writeVersionAt, 1)[0] === walVersion

@@ -20,8 +20,10 @@ import { atomically, type Connection, undo } from "../atomicWrite.ts"
  */
 export const clearCaches = (connection: Connection): void => atomically(connection, () => connection.control(undo))
 
-/** `SQLITE_CORRUPT` and `SQLITE_CORRUPT_VTAB`. */
+/** `SQLITE_CORRUPT`. */
 const corrupt = 11
+
+/** `SQLITE_CORRUPT_VTAB`. */
 const mismatch = 267
 
 /** `ORDER BY rank` runs a nested statement, which reports a stale index with the code of a corrupt file. */
