@@ -65,7 +65,8 @@ describe.each(ifComplete("8246e2f"))("%s compares no pages:", async (release) =>
       const { sql } = yield* restart(Released, Large.changeValue)
       assert.strictEqual(yield* countHashes, 2)
       yield* eventually("the member is rebuilt", isRebuilt, { every: 50 })
-      assert.deepStrictEqual(yield* Effect.eventually(sql`SELECT value FROM t WHERE id = 50`.values), [["value50"]])
+      const query = sql`SELECT value FROM t WHERE id = 50`.values
+      assert.deepStrictEqual(yield* eventually("the member answers a query", query), [["value50"]])
       assert.strictEqual(count(Large.byPages), 0)
     })))
 
@@ -76,7 +77,8 @@ describe.each(ifComplete("8246e2f"))("%s compares no pages:", async (release) =>
       assert.strictEqual(yield* countHashes, 1)
       yield* Effect.forkScoped(Effect.exit(raft.snapshot))
       yield* eventually("the member is rebuilt", isRebuilt, { every: 50 })
-      assert.deepStrictEqual(yield* Effect.eventually(sql`SELECT id FROM t WHERE key = 'key50'`.values), [[50]])
+      const query = sql`SELECT id FROM t WHERE key = 'key50'`.values
+      assert.deepStrictEqual(yield* eventually("the member answers a query", query), [[50]])
     })))
 
   it.live("after a rollback, 0.6.0 replays a comparison of pages and a VACUUM to the same state", () =>

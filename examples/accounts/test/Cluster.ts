@@ -99,7 +99,7 @@ export class Cluster {
 
   /** Runs an effect that needs the running nodes. Dies with the output of a node that ends meanwhile. */
   whileRunning<A>(effect: Effect.Effect<A>): Effect.Effect<A> {
-    return Effect.suspend(() => [...this.#running.values()].reduce((inner, child) => child.whileRunning(inner), effect))
+    return Effect.suspend(() => Child.whileAllRunning([...this.#running.values()], effect))
   }
 
   request(number: number, method: string, path: string, body?: unknown): Effect.Effect<HttpResult> {

@@ -76,7 +76,10 @@ const decodeBidCount = HttpClientResponse.schemaBodyJson(Schema.Struct({ bidCoun
 
 /** Compares the field that the README adds with the bids, on each node. The typed client does not have that field. */
 const auditBidCounts = Effect.fn(function*(urls: ReadonlyArray<string>, bids: ReadonlyArray<{ listing: string }>) {
-  const client = HttpClient.retryTransient(yield* HttpClient.HttpClient, { schedule: Schedule.spaced(100) })
+  const client = HttpClient.retryTransient(yield* HttpClient.HttpClient, {
+    schedule: Schedule.spaced(100),
+    times: 1800
+  })
   for (const [id, { length }] of Object.entries(Array.groupBy(bids, ({ listing }) => listing))) {
     for (const url of urls) {
       const { bidCount } = yield* Effect.flatMap(client.get(`${url}/listings/${id}`), decodeBidCount)
@@ -161,7 +164,7 @@ it.live.skipIf(!Readme.hasTools)(
       const accepted = load.stdout().match(/(?<=accepted bid )\S+/g) ?? assert.fail("the load placed no bid")
       assert.includeMembers<string>(activities.filter(Activity.guards.BidPlaced).map(({ bid }) => bid), accepted)
       const urls = [8401, 8402, 8403].map(url)
-      yield* auditBidCounts(urls, activities.filter(Activity.guards.BidPlaced))
+      yield* second.whileRunning(auditBidCounts(urls, activities.filter(Activity.guards.BidPlaced)))
       assert.strictEqual(yield* second.stop("SIGINT"), 0)
 
       yield* readme.run("effect-raft restore")

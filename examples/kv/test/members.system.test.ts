@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { join } from "node:path"
-import type { Child } from "../../../test/fixtures/Child.ts"
+import { type Child, whileAllRunning } from "../../../test/fixtures/Child.ts"
 import { eventually } from "../../../test/fixtures/eventually.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
@@ -68,8 +68,7 @@ describe("processes", () => {
         const { directory, initialMembers, joiner } = yield* layout
         const cluster = initialMembers.map(({ id, raft }) => `${id}=${raft}`).join()
         const running = new Set<Child>()
-        const whileRunning = <A>(wait: Effect.Effect<A>) =>
-          [...running].reduce((inner, program) => program.whileRunning(inner), wait)
+        const whileRunning = <A>(wait: Effect.Effect<A>) => whileAllRunning([...running], wait)
         const run = ({ http, id }: NodeAddress, ...flags: ReadonlyArray<string>) =>
           Program.run("serve", "--id", id, "--data", join(directory, id), "--http", http, ...flags).pipe(
             Effect.tap((program) => Effect.sync(() => running.add(program)))

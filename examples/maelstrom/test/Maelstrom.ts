@@ -124,7 +124,7 @@ export class Maelstrom {
 
   /** Runs an effect that needs the running nodes. Dies with the output of a node that ends meanwhile. */
   whileRunning<A>(effect: Effect.Effect<A>): Effect.Effect<A> {
-    return Effect.suspend(() => [...this.#children.values()].reduce((inner, node) => node.whileRunning(inner), effect))
+    return Effect.suspend(() => Child.whileAllRunning([...this.#children.values()], effect))
   }
 
   /** The nodes that exited unexpectedly. */

@@ -1,7 +1,7 @@
 /** Tests remote clients on links that are slow or fail silently. */
 import { TcpTransport } from "@effect-raft/transport"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Schema, Stream } from "effect"
+import { Context, Effect, Layer, Logger, Schedule, Schema, Stream } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Replicated from "effect-raft/Replicated"
 import { connect, createServer, type Server, type Socket } from "node:net"
@@ -102,6 +102,9 @@ describe("a client", () => {
       link.cut()
       yield* onNode.Put({ text: "new" })
       assert.strictEqual(yield* page.Size(), 3)
-      yield* eventually("the watch has the new size", () => seen.includes(3), { every: 10, within: "4 seconds" })
+      // The limit counts attempts, so it stretches when the process gets no CPU time.
+      yield* Effect.suspend(() => seen.includes(3) ? Effect.void : Effect.fail("not yet")).pipe(
+        Effect.retry({ schedule: Schedule.spaced(10), times: 300 })
+      )
     }).pipe(quiet))
 })
