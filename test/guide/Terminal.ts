@@ -15,7 +15,6 @@ export const make = Effect.fnUntraced(function*(options: { readonly cwd: string;
   const run = Effect.fnUntraced(function*(command: string) {
     const { length } = bash.output()
     bash.process.stdin.write(`{ ${command}\n} < /dev/null; printf '\\nexit code %d\\n' $?\n`)
-    // Background jobs keep the pipes open after bash has exited, so `whileRunning` would not notice its end.
     const output = yield* eventually(`\`${command}\` has ended`, () => bash.output().slice(length), {
       until: (printed) => prompt.test(printed) || !bash.isRunning()
     })
