@@ -1,2 +1,0 @@
-/** @deprecated This module is internal to the package. */
-export * from "../internal/recovery/corruptionAdvice.ts"

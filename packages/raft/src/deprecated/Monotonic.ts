@@ -1,2 +1,0 @@
-/** @deprecated Internal to the effect-raft packages. */
-export * from "../shared/Monotonic.ts"

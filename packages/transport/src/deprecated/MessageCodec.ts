@@ -1,2 +1,0 @@
-/** @deprecated Use `EnvelopeCodec`. */
-export * from "../internal/wire/messageCodec.ts"

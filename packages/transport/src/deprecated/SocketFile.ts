@@ -1,2 +1,0 @@
-/** @deprecated This module is internal. */
-export * from "../internal/connections/socketFile.ts"
