@@ -80,6 +80,16 @@ describe("the environment", () => {
     ([env, expected]) => Effect.map(errorIn(env), (message) => assert.include(message, expected))
   )
 
+  it.effect("rejects the removed maxLogFormat, as a variable and as an option", () =>
+    Effect.gen(function*() {
+      assert.strictEqual(
+        yield* errorIn({ RAFT_MAX_LOG_FORMAT: "0" }),
+        `SourceError: RAFT_MAX_LOG_FORMAT is "0", but must be removed, because every cluster rises to feature level 4`
+      )
+      const options = { maxLogFormat: 0, maxInbox: 1 }
+      assert.throws(() => RaftConfig.layer(options), "`maxLogFormat` no longer exists")
+    }))
+
   it.effect("rejects an empty or negative limit by its full name", () =>
     Effect.gen(function*() {
       for (const name of Object.keys(RaftConfig.defaults).map((limit) => `RAFT_${limit}`)) {

@@ -89,7 +89,7 @@ it("a status report notes each member's unusual conditions", () => {
     reasons: [],
     members: [{ ...view, id: "n3", snapshot: { stored: 1000, size: 2000 } }]
   }
-  const statuses = ["n1", "n2", "n3"].map((id) => FakeNode.statusOf(id, id === "n2" ? { damage: "lost some" } : {}))
+  const statuses = ["n1", "n2", "n3"].map((id) => FakeNode.statusOf(id))
   const poll: PollNodes.PollNodes = {
     cluster: "kv",
     leader: statuses[0],
@@ -105,7 +105,7 @@ it("a status report notes each member's unusual conditions", () => {
   )
   assert.deepStrictEqual(members.map(({ notes }) => notes), [
     [],
-    ["lost some", "will be removed once the new members have caught up"],
+    ["will be removed once the new members have caught up"],
     ["nobody listens", "received 1.0 kB of a 2.0 kB snapshot", "will be promoted once it has caught up"]
   ])
   assert.deepStrictEqual(members.map(({ role }) => role), ["leader", "witness", null])

@@ -47,7 +47,6 @@ export const rows = {
   snapshotChunkBytes: { section: "snapshots", kind: "size", default: engine.snapshotChunkBytes, max: 64 * mib },
   maxChunksInFlight: { section: "snapshots", kind: "number", default: engine.maxChunksInFlight },
 
-  maxLogFormat: { section: "upgrades", kind: "number", default: 1, min: 0 },
   featureLevel: { section: "upgrades", kind: "number", default: 0, min: 0, max: FeatureLevel.newest },
   acceptReplay: { section: "upgrades", kind: "number", default: 0, min: 0 }
 } satisfies Record<string, Row>

@@ -16,7 +16,7 @@ import type { Key } from "../../sortedMap/keyOrder.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { empty, fromIterable, SortedMap, withCopies } from "../../sortedMap/sortedMap.ts"
 import { type Entries, isSmall } from "../../sortedMap/validation.ts"
-import { Table, treesOf } from "../../table/table.ts"
+import { Table } from "../../table/table.ts"
 import { newLeaves } from "./collectionDiff.ts"
 import { runsCode } from "./constructorCheck.ts"
 import { carrier } from "./sharedRows.ts"
@@ -93,7 +93,7 @@ const ofSortedMap = ({ indexes, key: keySchema }: Of<"Collection">, row: SchemaA
       complete: (restored, isValid) => {
         const kept = of(after, restored instanceof SortedMap ? [...restored] : [])
         // Otherwise a follower would index all rows in one step, for its first read as the leader.
-        if (kept instanceof Table) treesOf(kept)
+        if (kept instanceof Table) kept.flatIndexes()
         if (isValid) validMaps.advance(before, kept)
         return kept
       }

@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
+import * as VirtualTime from "../../../../../../test/fixtures/VirtualTime.ts"
 import * as Failover from "../../../../src/internal/remote/client/failover.ts"
 import { makeCommands } from "../../../fixtures/ClientQueues.ts"
 
@@ -10,8 +11,7 @@ const outcomeFrom = Effect.fnUntraced(function*(members: Readonly<Record<string,
     members: () => Object.keys(members),
     request: (member, text) =>
       Effect.sync(() => {
-        // The members run an older version, which opens no session before the first command.
-        if (text.includes("\"do\":[]")) return JSON.stringify({ seen: 9 })
+        if (text.includes("\"do\":[]")) return JSON.stringify({ outcomes: [], session: 3, seen: 9 })
         contacted.push(member)
         return JSON.stringify({ outcomes: [members[member]], session: 3, seen: 9, leader: "n1" })
       })
@@ -19,6 +19,20 @@ const outcomeFrom = Effect.fnUntraced(function*(members: Readonly<Record<string,
   const send = yield* makeCommands({ failover, requestTimeout: 5000 })
   return { outcome: yield* Effect.exit(send(["app/Counter", "Add", {}])), contacted }
 })
+
+it.effect("a member that is too old to open a session gets no command, and the error names the remedy", () =>
+  Effect.gen(function*() {
+    const sent: Array<unknown> = []
+    const failover = Failover.make({
+      members: () => ["n1"],
+      request: (_, text) => Effect.sync(() => (sent.push(...JSON.parse(text).do), JSON.stringify({ seen: 9 })))
+    })
+    const send = yield* makeCommands({ failover, requestTimeout: 5000 })
+    const error = yield* VirtualTime.settle(Effect.flip(send(["app/Counter", "Add", {}])))
+
+    assert.include(String(error), "upgrade effect-raft on the members")
+    assert.deepStrictEqual(sent, [])
+  }))
 
 describe("a command that was applied", () => {
   it.effect("gets its reply from the member that still caches it", () =>

@@ -61,10 +61,9 @@ StateMachineTest.suite("Mailboxes", {
     { tag: "Size", payload: {} },
     { tag: "Runners", payload: {} },
     { tag: "ByKey", payload: { key: "key" } },
-    { tag: "ByAddress", payload: { type: "User", entity: "ann", tag: "run" } },
-    { tag: "Replies", payload: { ids: ["1", "3", "5", "6"], isAll: true } },
-    { tag: "WaitingById", payload: { ids: ["1", "3"], now: 0 } },
-    { tag: "Waiting", payload: { shards: address.shards, now: 0, limit: null, addresses: null, claimed: new Set() } },
+    { tag: "Requests", payload: { type: "User", entity: "ann", tag: "run", after: "" } },
+    { tag: "Answers", payload: { ids: ["1", "3", "5", "6"], isAll: true, skip: 0 } },
+    { tag: "Letters", payload: { names: [["1", null], ["3", null]], now: 0 } },
     {
       tag: "Unread",
       payload: { shards: address.shards, now: 0, limit: 1, addresses: [ann], claimed: IndexSet.of([6]) }
