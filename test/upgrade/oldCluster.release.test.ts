@@ -1,0 +1,44 @@
+/** The upgrade of three processes whose cluster 0.5.0 created, and that nobody has finalized. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { FeatureLevel } from "effect-raft/engine"
+import { join } from "node:path"
+import { eventually } from "../fixtures/eventually.ts"
+import { latest } from "../released/Release.ts"
+import * as ShopCluster from "./ShopCluster.ts"
+import { assertEqualHashes } from "./storedHashes.ts"
+
+const programs = {
+  ...await ShopCluster.programsOf(latest, "shopOnRaftNode"),
+  founder: await ShopCluster.founderOf("159a3f6")
+}
+
+it.live(
+  "a cluster that 0.5.0 created rises to the oldest level under load, and rolls back one release",
+  () =>
+    Effect.gen(function*() {
+      const { current, founder, old } = programs
+      const cluster = yield* ShopCluster.make(programs)
+      assert.strictEqual((yield* cluster.status).featureLevel.current, 1)
+
+      for (const program of [current, old, current]) {
+        yield* cluster.deploy(program)
+        yield* cluster.verify
+        const { alarms, featureLevel } = yield* cluster.status
+        assert.deepStrictEqual([alarms, featureLevel.current], [[], FeatureLevel.oldest])
+        yield* assertEqualHashes(cluster.nodes.map(({ settings }) => join(settings.directory, "app.db")))
+      }
+      assert.deepStrictEqual(cluster.failures(), [])
+
+      // A member that was forgotten on 0.5.0 learns the remedy, and so does the operator of the others.
+      yield* cluster.nodes[2]!.stop("SIGTERM")
+      const forgotten = yield* ShopCluster.start(founder, {
+        ...cluster.nodes[2]!.settings,
+        directory: join(cluster.root, "forgotten")
+      })
+      for (const { seen } of [forgotten, cluster.nodes[0]!]) {
+        yield* eventually("the log names the remedy", () => assert.include(seen.log, "Upgrade all members to 0.12.0"))
+      }
+    }).pipe(Effect.scoped),
+  1_500_000
+)
