@@ -88,7 +88,7 @@ const deploy = (before: Version, after: Version, onUpgraded: () => void) => {
         }
         yield* Effect.sleep(3000)
         // A node takes a snapshot after it has fetched the state.
-        for (const [index, { alarms = [], applied, commit, id, snapshot }] of (yield* statuses).entries()) {
+        for (const [index, { alarms, applied, commit, id, snapshot }] of (yield* statuses).entries()) {
           const expected = { id, alarms: [], applied: commit, snapshot: started[index]?.snapshot ?? 0 }
           assert.deepStrictEqual({ id, alarms, applied, snapshot }, expected)
         }

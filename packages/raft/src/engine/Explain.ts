@@ -32,15 +32,15 @@ export interface MemberView {
   readonly mode: Progress.Progress["mode"]
   /** The time since the member's last response. */
   readonly heardAgo: number
-  /** Whether the member has the whole log or has recently stored entries. Older versions omit this field. */
-  readonly isAdvancing?: boolean
+  /** Whether the member has the whole log or has recently stored entries. */
+  readonly isAdvancing: boolean
   /** The last entry that the member rejected, and how long ago. The leader repairs the member's log from there. */
   readonly refused: { readonly index: Index; readonly ago: number } | undefined
   /** Snapshot transfer progress in bytes, or `undefined` while the leader sends entries. */
   readonly snapshot: { readonly stored: number; readonly size: number } | undefined
   /**
    * Whether the leader withholds `snapshot`, because the leader's state may have diverged. Absent without a transfer,
-   * and if the explanation comes from an older version or from the engine alone.
+   * and if the explanation comes from the engine alone.
    */
   readonly isSnapshotWithheld?: boolean
 }
@@ -64,13 +64,13 @@ export interface Explanation {
   readonly reasons: ReadonlyArray<string>
   /**
    * Why the node has stopped applying entries or is quarantined; otherwise null. The same string is also in `reasons`.
-   * Absent if the explanation comes from an older version or from the engine alone.
+   * Absent if the explanation comes from the engine alone.
    */
   readonly blocked?: string | null
   /**
    * Whether `Raft.ready` waits until the node has checked its state, for example after a restart with an edited
    * handler. Reads wait too, except during the probation of a new SQLite version. Absent if the explanation comes from
-   * an older version or from the engine alone.
+   * the engine alone.
    */
   readonly holdsReads?: boolean
   /** For whom a node with edited handlers waits before it serves, if it does. `reasons` includes it. */

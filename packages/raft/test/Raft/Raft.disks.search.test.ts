@@ -83,8 +83,7 @@ describe("a disk that has lost entries", () => {
         const { raft } = nodes.get(id)
         assert.isTrue(lines.some((line) => line.startsWith(warning)), lines.join("\n"))
         assert.isTrue((yield* raft.explain()).reasons.some((reason) => reason.startsWith(warning)))
-        assert.isTrue((yield* raft.status).damage?.startsWith(warning))
-        assert.isUndefined((yield* leader.raft.status).damage)
+        assert.isTrue((yield* raft.status).alarms.some(({ message }) => message.startsWith(warning)))
         const damaged = (yield* Metric.snapshot).filter((each) => each.id === "effect_raft_disks_damaged")
         const values = damaged.map((
           { attributes, state }

@@ -21,7 +21,7 @@ import type { Verdict } from "./verify.ts"
 export type Comparison =
   /** No comparison is needed. For example, only one member has the database, or the user passed `--skip-compare`. */
   | { readonly _tag: "Unneeded" }
-  /** The comparison cannot run, and a retry will not help. For example, the members run an older version. */
+  /** The comparison cannot run, and a retry will not help. For example, the members' options forbid it. */
   | { readonly _tag: "Unsupported"; readonly reason: string }
   | { readonly _tag: "Failed"; readonly reason: string }
   /**
@@ -89,14 +89,16 @@ export const run = Effect.fnUntraced(function*(cluster: Cluster): Effect.fn.Retu
   const holders = members.filter(({ isWitness }) => isWitness !== true)
   if (holders.length < 2) return unneeded
   const reachable = holders.flatMap(({ id }) => responses.get(id) ?? [])
-  const stuck = reachable.filter(({ alarms = [] }) => alarms.some(({ kind }) => kind === "stuck")).map(({ id }) => id)
+  const stuck = reachable.filter(({ alarms }) => alarms.some(({ kind }) => kind === "stuck")).map(({ id }) => id)
   const available = reachable.filter(({ id }) => !stuck.includes(id))
   if (available.length < 2) return failed("fewer than two members with a database are available")
   const [first, ...others] = available.filter(({ parts = [] }) => parts.some(({ id }) => id === sqlPart))
     .sort((one, other) => other.applied - one.applied)
     .map(({ id }) => id)
   // A cluster without SQL also returns here. Its backups have no database, so the result is ignored.
-  if (first === undefined || others.length === 0) return unsupported("members run an older version")
+  if (first === undefined || others.length === 0) {
+    return unsupported("fewer than two of the available members run the database")
+  }
   return yield* Effect.catch(compare(cluster, [first, ...others], stuck), (error) => {
     if (error._tag === "TimeoutError") return Effect.succeed(failed(`the scan took over ${scanTimeout}`))
     return Effect.succeed(error._tag === "NotLoaded" ? failed(error.message) : ofError(error))

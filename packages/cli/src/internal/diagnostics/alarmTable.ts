@@ -11,7 +11,7 @@ export interface SharedAlarm extends Alarm {
 /** Merges identical alarms, oldest first. A command that throws raises the same alarm on every node. */
 export const merge = (all: Iterable<Pick<RaftStatus, "id" | "alarms">>): ReadonlyArray<SharedAlarm> => {
   const merged = new Map<string, SharedAlarm>()
-  for (const { alarms = [], id } of all) {
+  for (const { alarms, id } of all) {
     for (const alarm of alarms) {
       const key = JSON.stringify([alarm.kind, alarm.message])
       const { nodes = [], since = alarm.since } = merged.get(key) ?? {}

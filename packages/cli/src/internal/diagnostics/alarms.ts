@@ -58,7 +58,7 @@ export const clearOn = Effect.fnUntraced(function*(
 ) {
   const matches = (alarm: Alarm) => kind === undefined || alarm.kind === kind
   const results = yield* Effect.forEach(
-    targets.filter(({ alarms }) => alarms?.some(matches)),
+    targets.filter(({ alarms }) => alarms.some(matches)),
     ({ id }) => Effect.result(Effect.map(operator.node(id).clearAlarms(kind), (alarms) => ({ id, alarms }))),
     { concurrency: "unbounded" }
   )

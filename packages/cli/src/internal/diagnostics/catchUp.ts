@@ -15,8 +15,7 @@ import * as FeatureLevel from "./featureLevel.ts"
 const unresponsiveAfter = 2000
 
 /**
- * Whether the leader has learned the member's match index. If not, the reported lag is meaningless: older versions
- * count the whole log as missing.
+ * Whether the leader has learned the member's match index. If not, the reported lag is only an estimate.
  */
 export const isKnown = ({ match, mode }: Pick<Explain.MemberView, "match" | "mode">): boolean =>
   match > 0 || mode !== "probe"
@@ -40,10 +39,10 @@ const isUnresponsive = ({ heardAgo, mode, snapshot }: Explain.MemberView): boole
   (mode === "probe" || snapshot?.stored === 0) && heardAgo > unresponsiveAfter
 
 /** Reports a node that the members reject, because it lacks their feature level. */
-const checkLevel = ({ operator }: Cluster, id: LogPosition.NodeId, level = 0): Effect.Effect<string | undefined> =>
+const checkLevel = ({ operator }: Cluster, id: LogPosition.NodeId, level: number): Effect.Effect<string | undefined> =>
   Effect.match(operator.node(id).status, {
     onFailure: () => undefined,
-    onSuccess: (status) => FeatureLevel.supportedBy(status) < level ? FeatureLevel.tooOld(id, level) : undefined
+    onSuccess: (status) => status.supportedFeatureLevel < level ? FeatureLevel.tooOld(id, level) : undefined
   })
 
 export const progressOf = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<string | undefined> =>

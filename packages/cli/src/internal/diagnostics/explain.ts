@@ -19,7 +19,7 @@ const normalLag = { entries: 1000, millis: 250 }
 
 /** Whether the member's lag is normal. In a busy cluster, every follower lacks a few entries that are in flight. */
 const isKeepingUp = ({ behind, heardAgo, isAdvancing, mode }: Engine.Explain.MemberView): boolean =>
-  isAdvancing === true && mode === "replicate" && behind <= normalLag.entries && heardAgo <= normalLag.millis
+  isAdvancing && mode === "replicate" && behind <= normalLag.entries && heardAgo <= normalLag.millis
 
 /** Describes a member's replication lag, which is unknown until the member first responds to the leader. */
 const describeLag = (member: Engine.Explain.MemberView, last: Engine.LogPosition.Index): ReadonlyArray<string> => {
@@ -45,9 +45,7 @@ const defaultTargets = (poll: PollNodes.PollNodes): ReadonlyArray<string> =>
 
 /** Marks the message of a `state` alarm, which otherwise reads like a current condition. */
 const markAlarm = ({ responses }: PollNodes.PollNodes) => (text: string): string =>
-  [...responses.values()].some(({ alarms }) =>
-      alarms?.some(({ kind, message }) => kind === "state" && message === text)
-    )
+  [...responses.values()].some(({ alarms }) => alarms.some(({ kind, message }) => kind === "state" && message === text))
     ? `${text} (uncleared alarm, which can remain after a repair)`
     : text
 
@@ -61,8 +59,8 @@ const problemsOf = (
   blocked: BlockedMembers.Blocked,
   mentioned: ReadonlySet<string>
 ): ReadonlyArray<string> =>
-  [...poll.responses.values()].flatMap(({ alarms, damage, id }) => {
-    const messages = alarms?.map(({ message }) => message) ?? (damage === undefined ? [] : [damage])
+  [...poll.responses.values()].flatMap(({ alarms, id }) => {
+    const messages = alarms.map(({ message }) => message)
     const unmentioned = BlockedMembers.withoutRepeats(messages.concat(blocked.get(id) ?? []))
       .filter((message) => !mentioned.has(message))
     return unmentioned.length === 0

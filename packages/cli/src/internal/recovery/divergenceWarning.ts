@@ -13,10 +13,9 @@ export const ofDirectory = ({ divergence, owner }: Report): ReadonlyArray<string
 
 /** Returns a warning for each survivor that is named in a `state` alarm on any reachable node. */
 export const ofSurvivors = ({ responses }: PollNodes, survivors: ReadonlyArray<string>): ReadonlyArray<string> => {
-  const raised = [...responses.values()].flatMap(({ alarms = [] }) => alarms.filter(({ kind }) => kind === "state"))
+  const raised = [...responses.values()].flatMap(({ alarms }) => alarms.filter(({ kind }) => kind === "state"))
   return survivors.flatMap((id) => {
-    // Older versions list the members only in `about`.
-    const alarm = raised.find(({ about, members = about.split(", ") }) => members.includes(id))
+    const alarm = raised.find(({ members }) => members?.includes(id))
     return alarm === undefined ? [] : [warning(id, alarm.message)]
   })
 }

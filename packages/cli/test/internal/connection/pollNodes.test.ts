@@ -82,7 +82,15 @@ it("a status report notes each member's unusual conditions", () => {
     promoting: ["n3"],
     replacement: { members: ["n1", "n3"], voters: ["n1", "n3"] }
   }
-  const view = { isVoter: true, match: 2, behind: 5, mode: "probe", heardAgo: 0, refused: undefined } as const
+  const view = {
+    isVoter: true,
+    match: 2,
+    behind: 5,
+    mode: "probe",
+    heardAgo: 0,
+    isAdvancing: false,
+    refused: undefined
+  } as const
   const explanation = {
     state: "",
     log: { snapshot: 0, first: 1, commit: 7, last: 7 },
@@ -120,7 +128,7 @@ it.effect("progress reports a different node at an unresponsive member's address
       state: "",
       log: { snapshot: 0, first: 1, commit: 7, last: 7 },
       reasons: [],
-      members: [{ ...member, refused: undefined, snapshot: undefined }]
+      members: [{ ...member, isAdvancing: false, refused: undefined, snapshot: undefined }]
     }
     const cluster = FakeNode.clusterOf((id) => FakeNode.make(id, { explain: () => Effect.succeed(explanation) }))
     const detail = "n3 was dialled, and n4 answered"
@@ -130,7 +138,7 @@ it.effect("progress reports a different node at an unresponsive member's address
   }))
 
 it("an explanation shows each member's lag if the leader has its log position", () => {
-  const view = { isVoter: true, heardAgo: 900, refused: undefined, snapshot: undefined } as const
+  const view = { isVoter: true, heardAgo: 900, isAdvancing: false, refused: undefined, snapshot: undefined } as const
   const members = [
     { ...view, id: "n1", match: 0, behind: 7, mode: "probe" } as const,
     { ...view, id: "n2", match: 3, behind: 4, mode: "probe" } as const,
@@ -145,7 +153,15 @@ it("an explanation shows each member's lag if the leader has its log position", 
 })
 
 it("progress reports how far a new member has caught up, or that it is unresponsive", () => {
-  const view = { id: "n4", isVoter: false, match: 3, behind: 4, refused: undefined, snapshot: undefined } as const
+  const view = {
+    id: "n4",
+    isVoter: false,
+    match: 3,
+    behind: 4,
+    isAdvancing: false,
+    refused: undefined,
+    snapshot: undefined
+  } as const
   const print = (fields: Partial<Parameters<typeof CatchUp.print>[0]["members"][number]>) =>
     CatchUp.print({
       id: "n4",
@@ -169,7 +185,7 @@ it("identical alarms and leader changes are merged, with the earliest time, in o
     { id: "n2", alarms: [alarm, { ...alarm, message: "newer", since: 12 }] },
     { id: "n1", alarms: [{ ...alarm, since: 5 }, { ...alarm, kind: "state", since: 7 }] },
     { id: "n3", alarms: [{ ...alarm, since: 8 }] },
-    { id: "n4" }
+    { id: "n4", alarms: [] }
   ])
   assert.deepStrictEqual(merged.map(({ kind, message, nodes, since }) => [kind, message, nodes.join(), since]), [
     ["command", "it throws", "n1,n2,n3", 5],

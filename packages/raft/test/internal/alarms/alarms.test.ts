@@ -32,7 +32,7 @@ class Work extends Replicated.Service<Work>()("test/Work", {
 const work = (how: string) => Work.encodeCommand("Do", { how })
 
 const alarmsOf = (nodes: TestNodes.TestNodes, id: string) =>
-  Effect.map(nodes.get(id).raft.status, ({ alarms = [] }) => alarms.map(({ kind, message }) => `${kind}: ${message}`))
+  Effect.map(nodes.get(id).raft.status, ({ alarms }) => alarms.map(({ kind, message }) => `${kind}: ${message}`))
 
 const clear = (nodes: TestNodes.TestNodes, id: string, kind?: string) =>
   Effect.provideService(Raft.clearAlarms(kind), Raft.Raft, nodes.get(id).raft)
@@ -110,7 +110,7 @@ describe("a command that throws", () => {
 })
 
 describe("a disk that has lost entries", () => {
-  it.effect("raises an alarm that survives the repair and a restart, and is also reported in `damage`", () =>
+  it.effect("raises an alarm that survives the repair and a restart", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TypedNodes.make(() => Work.layer)
       for (const how of ["this", "this"]) yield* TypedNodes.propose(nodes, work(how))
@@ -127,9 +127,8 @@ describe("a disk that has lost entries", () => {
 
       const alarm = /the disk of n1 had lost entry \d+ when n1 started/
       assert.match((yield* alarmsOf(nodes, "n1")).join(), alarm)
-      assert.match((yield* nodes.get("n1").raft.status).damage ?? "", alarm)
       yield* clear(nodes, "n1", "disk")
-      assert.isUndefined((yield* nodes.get("n1").raft.status).damage)
+      assert.isEmpty(yield* alarmsOf(nodes, "n1"))
     })))
 })
 
@@ -196,13 +195,13 @@ describe("the alarms of a node", () => {
       assert.deepStrictEqual(yield* run(10, true), [1, 2])
     }))
 
-  it.effect("stay readable by older versions, even if only the event history was written", () =>
+  it.effect("stay readable, even if only the event history was written", () =>
     Effect.gen(function*() {
       const kept: Array<string> = []
       const { store } = yield* make({ storage: { keepAlarms: (text) => Effect.sync(() => void kept.push(text)) } })
       store.write({ events: [] })
       yield* store.flush
-      // Older versions treat a record without these two fields as corrupt.
+      // A record without these two fields counts as corrupt.
       assert.deepStrictEqual(kept.map((text) => JSON.parse(text)), [{ alarms: [], cleared: 0, events: [] }])
     }))
 
@@ -277,7 +276,7 @@ describe("a problem that the storage detects between writes", () => {
       const { id, raft } = yield* nodes.awaitLeader
       lost.add(id)
       yield* TestClock.adjust(5000)
-      const { alarms = [], stopped } = yield* raft.status
+      const { alarms, stopped } = yield* raft.status
       assert.strictEqual(stopped?.reason, "Storage")
       assert.include(alarms[0]?.message, "it was deleted")
       const others = yield* Effect.forEach(nodes.running().filter((node) => node.id !== id), (node) => node.raft.status)

@@ -19,7 +19,7 @@ const startWith = Effect.fnUntraced(function*(watch: StateFiles["watch"]) {
 
 it.effect("the size of the files is added to the storage's, and passed to its check of the free space", () =>
   Effect.gen(function*() {
-    const { alarms = [], dataBytes } = yield* (yield* startWith(() => Effect.never)).status
+    const { alarms, dataBytes } = yield* (yield* startWith(() => Effect.never)).status
     assert.strictEqual(dataBytes, 750)
     assert.deepStrictEqual(alarms.map(({ kind, message }) => [kind, message]), [["room", "n1: 700 bytes of state"]])
   }))

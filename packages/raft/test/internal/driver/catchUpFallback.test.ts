@@ -51,7 +51,7 @@ const make = Effect.fnUntraced(function*(options: TestNodes.Options = {}) {
     void faults.set(`${id} ${method}`, { failure: failures[kind], left })
   const alarms = Effect.map(
     leader.raft.status,
-    ({ alarms = [] }) => alarms.map((each) => `${each.kind}: ${each.message}`)
+    ({ alarms }) => alarms.map((each) => `${each.kind}: ${each.message}`)
   )
   const rejoin = Effect.andThen(start("n3"), catchesUp("n3"))
   return { ...nodes, alarms, catchesUp, fail, faults, leader, rejoin, seen, start }

@@ -42,7 +42,7 @@ const start = Effect.fnUntraced(function*(
   const access = Context.get(services, Access)
   const propose = (...commands: ReadonlyArray<string>) =>
     settle(Effect.forEach(commands, (command) => access.propose(command), { concurrency: "unbounded" }), 10)
-  const alarms = Effect.map(raft.status, ({ alarms = [] }) => alarms.map(({ kind, message }) => `${kind}: ${message}`))
+  const alarms = Effect.map(raft.status, ({ alarms }) => alarms.map(({ kind, message }) => `${kind}: ${message}`))
   return { access, alarms, propose, raft, warnings }
 })
 

@@ -183,7 +183,7 @@ it.effect.each(["alongside a part that can skip", "alone"])(
         assert.deepStrictEqual(yield* alarms, [])
       }
       yield* TestClock.adjust(15_000)
-      const [alarm] = (yield* raft.status).alarms ?? []
+      const [alarm] = (yield* raft.status).alarms
       assert.deepInclude(alarm, { kind: "stuck", about: "part test/Words" })
       assert.match(alarm!.message, /test\/Words has not finished entry \d+/)
       yield* TestClock.adjust(5000)

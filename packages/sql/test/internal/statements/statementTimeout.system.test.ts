@@ -86,7 +86,7 @@ it.live(
       const operator = yield* Effect.provideContext(Operator.connect({ members, responseTimeout: 20_000 }), transport)
       yield* operator.node("n1").skipEntry!(Number(/entry (\d+)/.exec(error.message)?.[1]))
       yield* eventually("the alarm has ended", raft.status, {
-        until: ({ alarms = [] }) => alarms.length === 0,
+        until: ({ alarms }) => alarms.length === 0,
         every: 50
       })
       yield* prove
@@ -102,7 +102,7 @@ it.live("a write within its own timeout fails no request that has a shorter one"
     yield* sql`CREATE TABLE t (n)`
     const slow = withTimeout(encodeV2(command(request(`INSERT INTO t ${endless}`))), 300_000)
     yield* Effect.forkChild(Effect.exit(raft.propose(slow)))
-    const stuck = Effect.map(raft.status, ({ alarms = [] }) => /entry (\d+) is stuck/.exec(JSON.stringify(alarms))?.[1])
+    const stuck = Effect.map(raft.status, ({ alarms }) => /entry (\d+) is stuck/.exec(JSON.stringify(alarms))?.[1])
     const index = yield* eventually("the entry is stuck", stuck, { until: (each) => each !== undefined, every: 50 })
     const requests = [sql`SELECT count(*) FROM t`, sql`INSERT INTO t VALUES (1)`]
     const waiting = yield* Effect.forEach(requests, (each) => Effect.forkChild(within(900)(each)))

@@ -19,7 +19,7 @@ interface Node {
 }
 
 const stuckAlarms = ({ raft }: Node) =>
-  Effect.map(raft.status, ({ alarms = [] }) => alarms.filter(({ kind }) => kind === "stuck"))
+  Effect.map(raft.status, ({ alarms }) => alarms.filter(({ kind }) => kind === "stuck"))
 
 const answerTo = <A, E>(query: Effect.Effect<A, E>) => eventually("the member answers a query", query, { every: 200 })
 
@@ -153,7 +153,7 @@ it.live(
       assert.lengthOf(yield* answerTo(away.sql`SELECT n FROM t`), 2)
       yield* away.sql`INSERT INTO t VALUES (2)`
       assert.lengthOf(yield* away.sql`SELECT n FROM t`, 3)
-      assert.isEmpty((yield* away.raft.status).alarms ?? [])
+      assert.isEmpty((yield* away.raft.status).alarms)
     }).pipe(Effect.scoped)
 )
 

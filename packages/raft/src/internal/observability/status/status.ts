@@ -36,7 +36,7 @@ export interface Status extends ProcessInfo {
   readonly snapshot: Index
   /**
    * The oldest snapshot from which point-in-time recovery can replay the log. Its index is 0 while the
-   * log and its archive have all entries. Absent if the storage does not list its snapshots, and on older versions.
+   * log and its archive have all entries. Absent if the storage does not list its snapshots.
    */
   readonly recoverableFrom?: RetainedSnapshot
   readonly members: ReadonlyArray<MemberStatus>
@@ -45,22 +45,16 @@ export interface Status extends ProcessInfo {
    * snapshot's last index. Entries that only record the members' disk IDs do not count as changes.
    */
   readonly membershipIndex: Index
-  /** The cluster's feature level, according to this node's log. Absent before 0.6.0. */
-  readonly featureLevel?: number
-  /** The newest feature level that this node supports. Absent before 0.6.0. */
-  readonly supportedFeatureLevel?: number
+  /** The cluster's feature level, according to this node's log. */
+  readonly featureLevel: number
+  /** The newest feature level that this node supports. */
+  readonly supportedFeatureLevel: number
   /** The fatal error that stopped the node; undefined while it runs. */
   readonly stopped: Fatal | undefined
-  /**
-   * A description of the data that this node's disk has lost. Present until an operator clears the alarm.
-   *
-   * @deprecated Use `alarms`, which includes it.
-   */
-  readonly damage?: string
-  /** The alarms that no operator has cleared yet. Absent on older versions. */
-  readonly alarms?: ReadonlyArray<Alarm>
-  /** The latest known lifecycle event of each other member, and the latest backup. Absent on older versions. */
-  readonly events?: ReadonlyArray<HistoryEvent>
+  /** The alarms that no operator has cleared yet. */
+  readonly alarms: ReadonlyArray<Alarm>
+  /** The latest known lifecycle event of each other member, and the latest backup. */
+  readonly events: ReadonlyArray<HistoryEvent>
   /** The backlog and the statistics of each part, such as a SQL database. Absent on a node without parts. */
   readonly parts?: ReadonlyArray<PartStatus>
 }
@@ -74,7 +68,7 @@ export const of = (
   applied: Index,
   stopped: Fatal | undefined,
   alarms: ReadonlyArray<Alarm>
-): Status => ({
+): Omit<Status, "events"> => ({
   id: state.id,
   role: Describe.role(state.role),
   term: state.term,
@@ -89,14 +83,8 @@ export const of = (
   featureLevel: Finalization.currentLevel(state),
   supportedFeatureLevel: Finalization.supportedBy(state, state.id) ?? 0,
   stopped,
-  ...damageIn(alarms, state.id),
   alarms
 })
-
-const damageIn = (alarms: ReadonlyArray<Alarm>, id: NodeId): Pick<Status, "damage"> => {
-  const own = alarms.find(({ about, kind }) => kind === "disk" && about === id)
-  return own === undefined ? {} : { damage: own.message }
-}
 
 /** Whether the status must be published, because of a new role, term, leader, membership or disk alarm. */
 export const differs = (before: State, after: State): boolean =>

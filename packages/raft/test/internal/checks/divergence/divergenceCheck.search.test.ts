@@ -41,7 +41,7 @@ const awaitReason = (nodes: TestNodes.TestNodes, id: string, pattern: RegExp) =>
 
 const alarms = Effect.fnUntraced(function*(nodes: TestNodes.TestNodes) {
   const all = yield* Effect.forEach(nodes.running(), ({ raft }) => raft.status)
-  return all.map(({ alarms = [] }) => alarms.filter(({ kind }) => kind === "state").map(({ about }) => about).join())
+  return all.map(({ alarms }) => alarms.filter(({ kind }) => kind === "state").map(({ about }) => about).join())
 })
 
 const total = (nodes: TestNodes.TestNodes, id: string) =>
@@ -355,7 +355,7 @@ describe("two services on a node", () => {
   const found = (cluster: Effect.Success<ReturnType<typeof TypedCluster.make>>) =>
     Effect.map(
       Effect.forEach(cluster.rafts(), (raft) => raft.status),
-      (all) => all.flatMap(({ alarms = [] }) => alarms.map(({ message }) => message))
+      (all) => all.flatMap(({ alarms }) => alarms.map(({ message }) => message))
     )
 
   it.effect("raise no false alarm while or after one of them is added or retired", () =>

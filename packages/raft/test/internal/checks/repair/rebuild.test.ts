@@ -50,7 +50,7 @@ const start = Effect.fnUntraced(function*(options: TestNodes.Options = {}) {
   const add = Effect.flatMap(nodes.awaitLeader, ({ raft }) => result(raft.propose("add")))
   const alarms = Effect.map(
     Effect.suspend(() => Effect.forEach(nodes.running(), ({ raft }) => raft.status)),
-    (all) => all.flatMap(({ alarms = [] }) => alarms.map(({ about }) => about))
+    (all) => all.flatMap(({ alarms }) => alarms.map(({ about }) => about))
   )
   const rebuilt = until(Effect.sync(() => Option.fromNullishOr(rebuilds[0])))
   return { nodes, leader: leader.id, follower, steps, sums, controls, onApply, rebuilds, add, alarms, rebuilt }

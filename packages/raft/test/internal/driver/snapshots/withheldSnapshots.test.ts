@@ -34,7 +34,7 @@ it.effect.each([false, true])("an alarm of a settled dispute withholds no snapsh
       yield* Effect.replicateEffect(add, 12)
       yield* n1.run(Raft.Raft.use((raft) => raft.snapshot))
       if (restarts) yield* Effect.andThen(n1.stop, cluster.start("n1"))
-      const { alarms = [] } = yield* n1.run(Raft.Raft.use((raft) => raft.status))
+      const { alarms } = yield* n1.run(Raft.Raft.use((raft) => raft.status))
       assert.deepStrictEqual(alarms.map(({ about }) => about), ["n1, n2"])
 
       yield* cluster.start("n2")

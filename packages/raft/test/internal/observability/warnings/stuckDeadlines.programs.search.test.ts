@@ -210,7 +210,7 @@ const faulty: ReadonlyArray<Row> = [
 
 const alarmsOf = Effect.map(
   Raft.Raft.use((raft) => raft.status),
-  ({ alarms = [] }) => alarms.map(({ kind, message }) => `${kind}: ${message}`).join()
+  ({ alarms }) => alarms.map(({ kind, message }) => `${kind}: ${message}`).join()
 )
 
 const gaugeOf = (node: string, service: string) =>

@@ -14,7 +14,7 @@ import {
 } from "../../../fixtures/DatedCluster.ts"
 
 const alarmsOf = (node: Node) =>
-  Effect.map(node.status, ({ alarms = [] }) => alarms.map(({ kind, message }) => `${kind}: ${message}`).join())
+  Effect.map(node.status, ({ alarms }) => alarms.map(({ kind, message }) => `${kind}: ${message}`).join())
 
 /** The command `Stamp` corrects the data. */
 const isBad = ({ open, stamps }: State) => open.length > 0 && stamps.length === 0

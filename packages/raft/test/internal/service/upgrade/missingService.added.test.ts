@@ -44,7 +44,7 @@ it.effect.each([
       yield* Effect.andThen(cluster.start<Existing>(`n${at + 1}`, version), Effect.sleep("15 seconds"))
     }
     for (const raft of cluster.rafts()) {
-      const { alarms = [], id } = yield* raft.status
+      const { alarms, id } = yield* raft.status
       // The faulty member may also report that its replay contradicts its own hash.
       const shared = alarms.filter(({ kind }) => kind !== "replay" || id !== diverged[0])
       assert.deepStrictEqual(shared.map(({ about }) => about), diverged)
@@ -89,5 +89,5 @@ it.effect("an internal command that two built-in services share does not disable
       )
     yield* Effect.forEach(TypedCluster.ids, (id) => start(id, existing))
     const n1 = yield* start("n1", Existing.toLayer(7, adding(1)), Flag.layer)
-    assert.deepStrictEqual((yield* Context.get(n1, Raft.Raft).status).alarms?.map(({ about }) => about), ["n1"])
+    assert.deepStrictEqual((yield* Context.get(n1, Raft.Raft).status).alarms.map(({ about }) => about), ["n1"])
   }).pipe(Effect.provide(virtualTime), Effect.scoped))
