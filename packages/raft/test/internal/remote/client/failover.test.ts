@@ -166,8 +166,6 @@ describe("a client", () => {
         ["n2", { members: [{ id: "n2", address: "" }] }],
         ["n2", { outcomes: [{ open: true }] }],
         ["n2", { outcomes: [{ absent: "this member has no query app/Counter.Total" }] }],
-        // A member of an older version.
-        ["n2", { outcomes: [{ died: "this member has no query app/Counter.Total" }] }],
         ["n2", { not: "leader" }],
         ["n2", { not: "now", leader: "n1", detail: "it is still applying its log" }]
       ]

@@ -181,18 +181,4 @@ describe("a client whose version differs from a member's", () => {
       assert.deepStrictEqual(yield* concurrently("command", [1]), [Exit.fail(busyWith("n1 has no command"))])
       assert.deepStrictEqual(requests, [["n1", 1]])
     }))
-
-  it.effect("recognizes how older members report a missing command or query", () =>
-    Effect.gen(function*() {
-      const died = (kind: string) => ({ outcomes: [{ died: `this member has no ${kind} app/Counter.Twice` }] })
-      const { concurrently } = yield* make((_, [call]) =>
-        call?.[2] === 2 ? { outcomes: [{ died: "it threw" }] } : died(call?.[1] === "Q" ? "query" : "command")
-      )
-      for (const kind of ["query", "command"] as const) {
-        assert.deepStrictEqual(yield* concurrently(kind, [1]), [
-          Exit.fail(busyWith(`this member has no ${kind} app/Counter.Twice`))
-        ])
-        assert.deepStrictEqual(yield* concurrently(kind, [2]), [Exit.die(new Error("it threw"))])
-      }
-    }))
 })

@@ -127,11 +127,11 @@ describe("the streams of a remote client", () => {
         members: () => ["n1", "n2"],
         request: (member, request) => {
           requests++
-          const outcome = lacking.has(member)
-            ? { died: "this member has no query app/Counter.Total" }
-            : open.pop() ?? { ok: 7 }
-          const update = { outcomes: [outcome], hash: "7" }
           const isPoll = "any" in (readRequest(request) ?? {})
+          const reason = "this member has no query app/Counter.Total"
+          // In a poll, a member on 0.12.0 reports an unknown query as `died`.
+          const lack = isPoll ? { died: reason } : { absent: reason }
+          const update = { outcomes: [lacking.has(member) ? lack : open.pop() ?? { ok: 7 }], hash: "7" }
           if (isPoll) polls++
           return Effect.succeed(write(isPoll ? { any: [[0, update]], seen: 1 } : { ...update, seen: 1 }))
         }
@@ -170,7 +170,7 @@ describe("a member that clients watch", () => {
       ] as const
       const response = readResponse(yield* settle(answer(write({ any, poll: "p", wait: 10_000 }))))
       assert.deepStrictEqual(response?.any?.map(([index, { outcomes }]) => [index, outcomes]), [
-        [0, [{ died: "this member has no query app/Later.changes" }]],
+        [0, [{ absent: "this member has no query app/Later.changes" }]],
         [1, [{ ok: 0 }]]
       ])
       assert.isUndefined(response?.not)

@@ -101,7 +101,7 @@ describe("a member that serves watches", () => {
       })
       assert.deepStrictEqual(yield* watch({ unlike: "" }), died("the query failed"))
       const later = yield* watch({ see: ["app/Counter", "Later", {}], unlike: "" })
-      assert.deepStrictEqual(later, died("this member has no query app/Counter.Later"))
+      assert.deepStrictEqual(later, { outcomes: [{ absent: "this member has no query app/Counter.Later" }] })
     }))
 
   it.effect("distinguishes results even if half of their hash collides", () =>
