@@ -5,8 +5,8 @@
  * duplicates while the leader is stable. A new leader must first find out which numbers earlier leaders appended. It
  * therefore queues commands until it has applied the first entry of its term.
  *
- * Older versions forward commands without an admission check. The leader checks those commands, and cancels the
- * sequence numbers of any that it rejects.
+ * The sender's admission check can be outdated, for example if it lacks a capability. The leader therefore checks the
+ * commands too, and cancels the sequence numbers of any that it rejects.
  */
 import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
 import { countFitting, hasCapacity, type Limits } from "../../primitives/batchLimits.ts"
@@ -60,7 +60,7 @@ export interface Options {
   readonly pause: number
   readonly respond: (to: NodeId, respond: LeaderResponse) => void
   readonly admission: Pick<Admission, "admitsAll" | "fallback" | "rejectionOf">
-  /** Whether a node runs the admission check on the commands that it forwards. */
+  /** Whether the admission check of a node that forwards commands can be trusted. */
   readonly checksCommands: (node: NodeId) => boolean
 }
 

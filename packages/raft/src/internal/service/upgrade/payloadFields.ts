@@ -2,7 +2,7 @@
  * Lists the fields of a payload schema at any depth, and tests whether a payload uses a given field.
  *
  * Nodes compare the field names in the JSON, because a version may rename a field in code without changing its JSON.
- * `requiredFields.ts` has more precise paths, but older versions advertise the paths of this module.
+ * `requiredFields.ts` has more precise paths, but the list of a node's commands has the paths of this module.
  */
 import type * as SchemaAST from "effect/SchemaAST"
 import { unlimited } from "./boundedFields.ts"
@@ -15,19 +15,19 @@ const wildcard = "*"
 
 /**
  * Returns the paths of all fields. Skips declarations, and expands a recursive schema only once. `ancestors` are the
- * enclosing schemas. If they are omitted, `Schema.suspend` is not followed.
+ * enclosing schemas.
  */
 export const fieldsOf = (
   ast: SchemaAST.AST,
-  ancestors?: ReadonlyArray<SchemaAST.AST>,
+  ancestors: ReadonlyArray<SchemaAST.AST>,
   limit = unlimited
 ): ReadonlyArray<Path> => {
-  if (ancestors?.includes(ast) === true) return []
+  if (ancestors.includes(ast)) return []
   const nested = (name: string, type: SchemaAST.AST): ReadonlyArray<Path> => {
     const next = limit()
     return next === undefined
       ? []
-      : fieldsOf(type, ancestors && [...ancestors, ast], next).map((path) => [name, ...path])
+      : fieldsOf(type, [...ancestors, ast], next).map((path) => [name, ...path])
   }
   switch (ast._tag) {
     case "Objects": {
@@ -41,7 +41,7 @@ export const fieldsOf = (
     case "Union":
       return ast.types.flatMap((type) => fieldsOf(type, ancestors, limit))
     case "Suspend":
-      return ancestors === undefined ? [] : fieldsOf(ast.thunk(), ancestors, limit)
+      return fieldsOf(ast.thunk(), ancestors, limit)
     default:
       return []
   }
