@@ -3,8 +3,7 @@
  * command's effect may be gone: for example, another client has overwritten the value. The stored ID shows that the
  * command was already applied.
  *
- * The IDs are in the state's `spent` field, which is absent until a command requests deduplication. Older versions do
- * not support deduplication.
+ * The IDs are in the state's `spent` field, which is absent until a command requests deduplication.
  */
 import * as HashSet from "effect/HashSet"
 import * as Schema from "effect/Schema"
@@ -50,7 +49,7 @@ export const add = <S extends Holder>(state: S, name: string): S =>
     ? state
     : { ...state, spent: { ...state.spent, newer: HashSet.add(state.spent.newer, name) } }
 
-/** Whether a command has already been applied. Commands from older versions have no ID. */
+/** Whether a command has already been applied. Commands in older logs have no ID. */
 export const isDuplicate = (state: Holder, once: Once | undefined): boolean =>
   once !== undefined && has(state, once.name)
 

@@ -134,7 +134,7 @@ export const command = Command.make(
   Command.withShortDescription("Compare all SQL rows of all members"),
   Command.withDescription(
     "Makes every member hash its SQL database, and names the members whose rows differ. "
-      + "SQL requests continue, unless a member runs 0.5.0. Exit codes: 0 all members are equal, 1 a member differs or "
+      + "SQL requests continue. Exit codes: 0 all members are equal, 1 a member differs or "
       + "was not compared, 2 the comparison could not start."
   )
 )

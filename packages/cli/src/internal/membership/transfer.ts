@@ -39,7 +39,7 @@ export const command = Command.make(
   Connect.handler(Effect.fnUntraced(function*(cluster, { id, json }) {
     const leader = yield* Progress.during(transfer(cluster, id), Effect.succeed(`transferring leadership to ${id}`))
     if (leader !== id) return yield* new Failure({ code: 1, sentence: `${leader} became leader instead of ${id}` })
-    // A leader on an older version accepts a blocked target. A target can also become blocked while it catches up.
+    // A target can become blocked while it catches up.
     const blocked = yield* BlockedMembers.query(cluster, id)
     if (blocked !== null) {
       const sentence = `${id} was elected, but cannot serve requests and may not remain the leader: ${blocked}`

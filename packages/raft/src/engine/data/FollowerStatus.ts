@@ -2,8 +2,7 @@
  * The status that a follower reports to its leader: its applied index, and any obstacle to becoming leader.
  *
  * The status is packed into one number. A successful `AppendReply` carries `match` plus that number in its `last`
- * field. Older versions write only `match` there, so their status is 0. They also ignore the field when they receive
- * such a reply.
+ * field. A status of 0 reports nothing.
  */
 import type { Index } from "./LogPosition.ts"
 

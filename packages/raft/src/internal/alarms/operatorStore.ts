@@ -1,8 +1,7 @@
 /**
  * Persists a node's operator-facing data alongside its log: alarms, leader history and event history.
  *
- * The storage holds one JSON string with a section for each component. Older versions read the alarms from it and
- * ignore the other sections.
+ * The storage holds one JSON string with a section for each component.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -30,7 +29,7 @@ export interface Options {
 
 export class OperatorStore {
   private readonly storage: Options["storage"]
-  // Always include `alarms` and `cleared`, because older versions treat a record without them as corrupt.
+  // Always include `alarms` and `cleared`, because a record without them counts as corrupt.
   private sections: Readonly<Record<string, unknown>> = { alarms: [], cleared: 0 }
   /** Opening a latch requests a flush: `flushNow` immediately, and `flushLater` after `delay`. */
   private readonly flushNow = Latch.makeUnsafe()

@@ -2,9 +2,9 @@
  * What the workers of a cron job record beside its claims: the current run, the last success and the failed
  * occurrences.
  *
- * `Register` stores any text under a name, so each record is the JSON "schedule" of a reserved name. That needs no new
- * state: it works before a cluster is finalized, and 0.6.0 ignores it. Only the holder of the job's claim writes the
- * record. An operator's requests have a name of their own, so neither overwrites the other.
+ * `Register` stores any text under a name, so each record is the JSON "schedule" of a reserved name. That needs no
+ * further state. Only the holder of the job's claim writes the record. An operator's requests have a name of their own,
+ * so neither overwrites the other.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"

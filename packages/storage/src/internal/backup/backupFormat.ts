@@ -31,11 +31,10 @@ export const Description = Schema.Struct({
   /** The index and term of the last entry in the backup. */
   index: Count,
   term: Count,
-  /** Set if the log no longer had the entry's term, so `term` is an estimate. Older versions ignore it. */
+  /** Set if the log no longer had the entry's term, so `term` is an estimate. */
   isTermEstimated: Schema.optionalKey(Schema.Literal(true)),
   /**
-   * Set if the state passed its state machine's own checks before it got its checksum. Older versions omit and ignore
-   * it.
+   * Set if the state passed its state machine's own checks before it got its checksum. Older backups lack it.
    */
   isStateChecked: Schema.optionalKey(Schema.Literal(true)),
   /** The members and voters of the cluster as of that entry. */
@@ -48,7 +47,7 @@ export const Description = Schema.Struct({
   clusterFormat: Schema.optionalKey(Schema.Literal(1)),
   /** The cluster's feature level, if it is above 1. */
   featureLevel: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 2, maximum: FeatureLevel.newest }))),
-  /** The cluster ID, which distinguishes clusters with the same name. Older versions omit and ignore it. */
+  /** The cluster ID, which distinguishes clusters with the same name. Older backups lack it. */
   origin: Schema.optionalKey(Count)
 })
 

@@ -1,7 +1,7 @@
 /**
  * A node's metadata, which is everything except entries and snapshot data. It has three rows. `owner` never changes.
  * `beginning` changes with the compaction boundary and the snapshot. `progress` changes with every write. A fourth row,
- * `alarms`, is added at the first alarm; older versions ignore it.
+ * `alarms`, is added at the first alarm.
  */
 import { Log, type State as Engine } from "effect-raft/engine"
 import * as MembershipCodec from "effect-raft/MembershipCodec"

@@ -21,7 +21,7 @@ import * as WalRecord from "./walRecord.ts"
 export interface Marker extends Damaged {
   /**
    * The current snapshot, if its record is in the part of the log that is being removed. Cleared once the log has a new
-   * record for the snapshot. Older versions ignore this field.
+   * record for the snapshot.
    */
   readonly snapshot?: Log.Snapshot | undefined
 }

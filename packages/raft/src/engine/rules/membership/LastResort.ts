@@ -37,7 +37,7 @@ export interface Summary {
   readonly membership: Membership.Membership
   /**
    * Where the survivor's log ended before its disk lost part of it. The survivor stays out of elections until a leader
-   * has repaired its log. Older versions omit this field.
+   * has repaired its log.
    */
   readonly lost?: LogPosition.LogPosition
   /** A committed entry that the survivor is known to lack. The survivor votes only for nodes that have it. */

@@ -44,9 +44,9 @@ export class Disputes {
   constructor(machines: ReadonlyArray<string>, options: Options) {
     this.options = options
     const { lastAtStart, record } = options
-    // Older versions store only the alarm.
+    // Older versions stored only the alarm.
     this.isUnconfirmed = (record?.read("isUnconfirmed") ?? this.named.length > 1) === true
-    // Older versions do not store which state machines differed, so assume that all did.
+    // Older versions did not store which state machines differed, so assume that all did.
     const disputed = record?.read("disputed")
     this.disputed = isMachineList(disputed) && disputed.length > 0 ? disputed : machines
     const tied = record?.read("tied") ?? machines

@@ -21,22 +21,21 @@ const Message = Schema.Struct({
   parts: Schema.optionalKey(Hashes),
   /** The hashes of states that a majority has outvoted. Only outvoted members use them; see `quarantine.ts`. */
   outvoted: Schema.optionalKey(Hashes),
-  /** The hash of each typed service, for `peerEvidence.ts`. Versions before 0.9.0 ignore this field. */
+  /** The hash of each typed service, for `peerEvidence.ts`. */
   services: Schema.optionalKey(Hashes),
   took: Schema.optionalKey(Schema.Natural),
   isCopy: Schema.optionalKey(Schema.Boolean),
   copies: Schema.optionalKey(Schema.Array(Schema.String)),
   /** Whether the sender has run an edited handler that has not matched a hash yet; see `peerCheck.ts`. */
   isUnverified: Schema.optionalKey(Schema.Boolean),
-  /** Whether the sender is unverified because of a migration. Versions before 0.10.0 ignore this field. */
+  /** Whether the sender is unverified because of a migration. */
   isMigrating: Schema.optionalKey(Schema.Boolean),
   isUrgent: Schema.optionalKey(Schema.Boolean)
 })
 
 /**
  * Says that a hash can be expected; see `hashProgress.ts`. With `hashing`, the sender is working on the hashes at that
- * index. A member that applies entries answers a `ping`. Versions before 0.8.0 ignore these messages. Since
- * 0.10.0, the `forms` of its typed services precede the `pong`.
+ * index. A member that applies entries answers a `ping`. The `forms` of its typed services precede the `pong`.
  */
 const Notice = Schema.Union([
   Schema.Struct({ hashing: Schema.Natural }),

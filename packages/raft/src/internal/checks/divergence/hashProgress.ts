@@ -24,7 +24,7 @@ export class HashProgress {
     this.clock = clock
   }
 
-  /** The other members that are hashing. Versions before 0.8.0 send no notices. */
+  /** The other members that are hashing. */
   get members(): ReadonlyArray<NodeId> {
     const now = this.clock.now()
     for (const [id, { until }] of this.notices) if (until <= now) this.notices.delete(id)

@@ -28,7 +28,7 @@ const Request = Schema.Struct({
   offset: Schema.Natural,
   /** Whether the source may omit `Repair.verify`. The requester then verifies its copy after the restore. */
   skipsVerify: Schema.optionalKey(Schema.Boolean),
-  /** Whether the typed state is enough. 0.5.0 ignores this field, and serves its whole snapshot. */
+  /** Whether the typed state is enough. */
   isTyped: Schema.optionalKey(Schema.Boolean)
 })
 type Wanted = Pick<typeof Request.Type, "atLeast" | "isTyped" | "skipsVerify">
@@ -66,7 +66,7 @@ export type ServeTyped = (to: NodeId, request: typeof Request.Type) => Effect.Ef
 
 const messages = JsonChannel.make<AnyRequest | typeof Response.Type>(Schema.Union([Request, VerifyRequest, Response]))
 
-/** A request is repeated after this many milliseconds, at most `maxRetries` times. Older versions never respond. */
+/** A request is repeated after this many milliseconds, at most `maxRetries` times. */
 const responseTimeout = 1000
 const maxRetries = 4
 
@@ -207,7 +207,7 @@ export class PeerSnapshots {
       Effect.ensuring(Effect.sync(() => this.awaited.delete(request.id))),
       Effect.timeout(responseTimeout),
       Effect.retry({ times: maxRetries }),
-      Effect.mapError(() => new FetchFailed({ message: `${from} does not respond, or runs an older version` }))
+      Effect.mapError(() => new FetchFailed({ message: `${from} does not respond` }))
     )
   }
 

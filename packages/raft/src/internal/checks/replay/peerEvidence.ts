@@ -9,7 +9,7 @@ export interface Report {
   readonly isUnverified: boolean
   /** Whether the sender has migrated its state, and has not compared it yet. It is then unverified too. */
   readonly isMigrating?: boolean
-  /** The hash of each of the application's services. Versions before 0.9.0 send none. */
+  /** The hash of each of the application's services. */
   readonly services?: ReadonlyArray<readonly [id: string, hash: string]> | undefined
   /** In this node's own report, the services in which an unverified handler or migration has run. */
   readonly edited?: ReadonlyArray<string> | undefined

@@ -11,7 +11,7 @@ export interface Host {
     requestComparison(): void
     /** Asks a member whether it applies entries. Returns false if it is not connected. */
     ping(id: NodeId): boolean
-    /** Whether a member has just answered a ping. Versions before 0.8.0 never do. */
+    /** Whether a member has just answered a ping. */
     readonly progress: { isApplying(id: NodeId): boolean }
   }
   readonly isBlocked: boolean

@@ -20,7 +20,7 @@ export const lacks = (capabilities: ReadonlyArray<string>, id: string, kind: Ser
 
 /**
  * Whether the service kinds of this node and a peer are disjoint. Returns false if either node advertises no kinds, as
- * older versions and plain state machines do.
+ * a plain state machine does.
  */
 export const areDisjoint = (own: ReadonlyArray<ServiceKind>, words: ReadonlyArray<string>): boolean => {
   const advertised = all.filter((kind) => words.includes(kind))

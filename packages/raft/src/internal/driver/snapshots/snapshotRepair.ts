@@ -3,7 +3,7 @@
  *
  * The node keeps running, because its live state is intact and a restart from that snapshot would fail.
  *
- * A snapshot without a checksum is replaced at startup, because members and CLIs on 0.5.0 reject it.
+ * A snapshot without a checksum, which 0.5.0 could write, is replaced at startup, because it cannot be verified.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

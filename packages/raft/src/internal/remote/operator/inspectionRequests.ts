@@ -44,15 +44,12 @@ export const handlers = Effect.fnUntraced(function*(
   ]
 })
 
-const details: Partial<Record<Unreachable["reason"], string>> = {
-  Version: "it is too old to show its services, which needs version 0.9.0 or later",
-  Forbidden: "it has `allowsRemoteChanges: false`, which also forbids reading its state over the network"
-}
+const forbidden = "it has `allowsRemoteChanges: false`, which also forbids reading its state over the network"
 
 const explained = <A, E, R>(request: Effect.Effect<A, E, R>) =>
   Effect.mapError(request, (error) =>
-    error instanceof Unreachable
-      ? new Unreachable({ node: error.node, reason: error.reason, detail: details[error.reason] ?? error.detail })
+    error instanceof Unreachable && error.reason === "Forbidden"
+      ? new Unreachable({ node: error.node, reason: error.reason, detail: forbidden })
       : error)
 
 /** Creates an operator's methods. `node` is the name of `remote` in errors. */

@@ -23,7 +23,7 @@ const Name = Schema.String.check(Schema.isMaxLength(64))
 const maxWait = 10_000
 
 export const Request = Schema.Union([
-  /** Older nodes ignore `allowsAttachment`, and send the whole result as JSON. */
+  /** Without `allowsAttachment`, the node sends the whole result as JSON. */
   Schema.Struct({ ask: Name, payload: Schema.Unknown, allowsAttachment: Schema.optionalKey(Schema.Boolean) }),
   Schema.Struct({ open: Name }),
   Schema.Struct({

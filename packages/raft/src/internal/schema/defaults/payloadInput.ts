@@ -36,8 +36,7 @@ export type PayloadInput<S extends Codec> =
 
 /**
  * The payload parameter of a client's function. In a call, `Side` takes its default, `"caller"`, which selects the
- * input. A mock and `Parameters` see its constraint, `string`, which selects the complete payload. Mocks that were
- * written for 0.8.0 rely on that.
+ * input. A mock and `Parameters` see its constraint, `string`, which selects the complete payload.
  */
 export type PayloadFor<S extends Codec, Side extends string> = (
   & { readonly caller: PayloadInput<S> }

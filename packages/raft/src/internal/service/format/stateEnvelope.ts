@@ -3,8 +3,8 @@
  *
  *     {"effect-raft/state":3,"value after [\"set items.price\",\"remove views\"]":…}
  *
- * The second key lists the names of the entries, because 0.10.0 ignores the text of that key, but would fail on a third
- * key. It is `value` if no entry has a name, or if 0.10.0 or older wrote the state.
+ * The second key lists the names of the entries. It is `value` if no entry has a name, or if 0.10.0 or older wrote the
+ * state.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"

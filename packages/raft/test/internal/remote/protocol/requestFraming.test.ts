@@ -11,7 +11,7 @@ it.each([0, 1, 2, 3])("a message of %i bytes takes no request number from the by
   assert.isUndefined(decode(encode(7, "{}").subarray(0, length)))
 })
 
-it("a probe has a whole request number, so that an older member ignores it too", () => {
+it("a probe has a whole request number, and a member ignores it", () => {
   assert.isAtLeast(probe.length, 4)
   assert.isUndefined(decode(probe))
 })

@@ -2,7 +2,7 @@
 import * as PackageCopies from "effect-raft/shared/PackageCopies"
 import type { SqlClient } from "effect/sql"
 
-/** Ends a quiet write: one that leaves no further job waiting. To an older member, this is an ordinary query. */
+/** Ends a quiet write: one that leaves no further job waiting. */
 export const quietMark = "SELECT 'effect_raft leaves no job waiting'"
 
 export interface MemberFeed {

@@ -69,7 +69,7 @@ export const withoutTransactions = (
     if (pragmas.intended.isOff && !beganOff) add(keysPragma(false))
   }
   // Turning deferral off discards pending violations, so `commit` checks for them first.
-  // The member's own check is not enough: it fails the enclosing transaction, and older members omit it.
+  // The member's own check is not enough, because it fails the enclosing transaction.
   const commit = (beganOff: boolean) => {
     if (endsDeferral()) {
       const mayViolate = pragmas.hasEnforcedWrite && enclosing?.ignoresForeignKeys !== true

@@ -21,7 +21,7 @@ const headers = { "content-type": "application/octet-stream", "x-accel-buffering
  */
 export const withKeepalives = Effect.fnUntraced(
   function*(body: Effect.Effect<Uint8Array>, requested: number, hasLeader: Effect.Effect<boolean>) {
-    // Older clients request no keepalives.
+    // The request's header is missing or malformed.
     if (Number.isNaN(requested)) return HttpServerResponse.uint8Array(yield* body)
     const interval = Math.min(maxInterval, Math.max(minInterval, requested))
     const fiber = yield* Effect.forkScoped(body, { startImmediately: true })

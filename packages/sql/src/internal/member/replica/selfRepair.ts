@@ -20,8 +20,7 @@ import { logSetAside } from "./logSetAside.ts"
 import type { Replica } from "./replica.ts"
 
 /**
- * Adds the outcome hash to the compared state. At format version 1 the hash is empty, so the bytes equal those of older
- * members, which add no hash.
+ * Adds the outcome hash to the compared state. At format version 1 the hash is empty.
  */
 const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptState => {
   let outcomes = ""

@@ -39,8 +39,8 @@ export interface Retention {
   readonly replyBytes: number
   readonly totalBytes: number
   /**
-   * The maximum number of clients with their own horizon. Clients that run older versions timestamp their commits with
-   * their own clocks, and separate horizons keep one skewed clock from affecting other clients.
+   * The maximum number of clients with their own horizon. A commit without a sequence number has the time of its
+   * client's clock, and separate horizons keep one skewed clock from affecting other clients.
    */
   readonly clients: number
 }

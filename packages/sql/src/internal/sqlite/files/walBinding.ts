@@ -11,7 +11,7 @@
  * marker or a frame of the WAL. A power failure cannot tear a region, because each lies within one sector.
  *
  * The marker is a row that one transaction inserts and deletes. Its bytes stay in the page's free space, where queries
- * and older versions do not see them. It contains the WAL's random salts, so the markers of earlier WALs are ignored.
+ * do not see them. It contains the WAL's random salts, so the markers of earlier WALs are ignored.
  */
 import { Buffer } from "node:buffer"
 import { fstatSync, readSync, statSync } from "node:fs"
@@ -77,7 +77,7 @@ const findMarker = (wal: number, header: WalHeader) => {
   return undefined
 }
 
-/** Whether the WAL was written for another main file. A WAL without a marker, as older versions write, is accepted. */
+/** Whether the WAL was written for another main file. A WAL without a marker, as older versions wrote, is accepted. */
 export const isWalMismatched = (file: string, main: number): boolean =>
   testWal(file, (wal) => {
     const walHeader = readHeader(wal)

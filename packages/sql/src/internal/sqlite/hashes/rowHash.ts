@@ -120,7 +120,7 @@ export class RowHash {
     })
   }
 
-  /** The hash of all rows of all application tables, for the `verify` command of 0.5.0. */
+  /** The hash of all rows of all application tables, for the `verify` command in a log of 0.5.0. */
   ofDatabase(): string {
     this.#emptyCache()
     return this.ofTables(comparedTables(this.#connection))

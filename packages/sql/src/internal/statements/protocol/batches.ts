@@ -1,6 +1,6 @@
 /**
  * Several statements in one request. The member runs them as if each had its own request, and responds with the results
- * of a prefix: it stops at an error, or once the results are large. An older member runs only the first statement.
+ * of a prefix: it stops at an error, or once the results are large.
  */
 import * as Effect from "effect/Effect"
 import { moreOf, type RequestHead, responseCodec, type ResponseHead } from "./messages.ts"

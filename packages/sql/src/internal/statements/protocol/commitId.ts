@@ -6,7 +6,7 @@
  * an old retry whose record they have evicted:
  *
  *     s<sequence> <hash>         the database had recorded this many commits before this one was first sent
- *     t<time> <client> <hash>    the time of the last statement, for older clients, which send no sequence number
+ *     t<time> <client> <hash>    the time of the last statement, if the client has sent no sequence number
  */
 import { hash } from "node:crypto"
 import { writeStep } from "./commandCodec.ts"

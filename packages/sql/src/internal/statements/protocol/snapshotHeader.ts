@@ -1,8 +1,7 @@
 /**
  * The header of a snapshot: 24 bytes that precede the database file. It holds `RAFTSQL`, the format version, and the
  * term and index of the last applied command. The header has the database's current format version, not the newest
- * version that this member supports. Older members can therefore restore this member's snapshots until the
- * database is upgraded.
+ * version that this member supports.
  */
 import type { FormatVersion, Position } from "./statement.ts"
 

@@ -152,7 +152,7 @@ export class Session {
     return this.#mayHaveKeptRows
   }
 
-  /** The offset of the statement at which `runAtomically` failed. Members before 0.6.0 do not report it. */
+  /** The offset of the statement at which `runAtomically` failed. */
   get failedStatement(): number | undefined {
     return this.#failedStatement
   }

@@ -1,8 +1,8 @@
 /**
  * The messages awaiting delivery to a runner, in delivery order.
  *
- * The queue is derived from the requests. It is cached separately from the replicated state because older versions must
- * be able to read the snapshots. A node builds the queue when a runner first reads messages from that node.
+ * The queue is derived from the requests. It is cached separately from the replicated state, so snapshots do not
+ * contain it. A node builds the queue when a runner first reads messages from that node.
  */
 import { DerivedCache } from "effect-raft/shared/DerivedCache"
 import * as SortedMap from "effect-raft/SortedMap"

@@ -48,8 +48,9 @@ const reindex = <K extends SortedMap.Key & ReadonlyArray<unknown>, V>(
 }
 
 /**
- * Maintains the `waiting` index, which only older versions read; this version uses `deliveryQueue.ts`. Once the state
- * has deduplication IDs (`spent`), older versions cannot read it anyway. From then on, the index stays empty.
+ * Maintains the `waiting` index, which nothing reads, because `deliveryQueue.ts` has replaced it. The index is part of
+ * the state's hash, so a replay must still build it. Once the state has deduplication IDs (`spent`), the index stays
+ * empty.
  */
 const waitingWith = (
   { spent, waiting }: MailboxesState,

@@ -19,7 +19,7 @@ export const nameOf = (address: string, processId: string, memberStart: MemberSt
     ? `${address} ${processId}`
     : `${address} ${processId} ${memberStart.start} ${memberStart.member}`
 
-/** Extracts the runner address from a process name. In older versions, the name is just the address. */
+/** Extracts the runner address from a process name. In the data of older versions, the name is just the address. */
 export const addressOf = (name: string): string => name.split(" ", 1)[0] ?? name
 
 /** Whether the named process has certainly exited, because its member has since restarted in another process. */

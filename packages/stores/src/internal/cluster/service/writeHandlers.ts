@@ -119,7 +119,7 @@ export const reply = (state: MailboxesState, { replies, retention, runner }: Pay
     }
     next = putRequest(next, each.request, withReply(request, each, now + retention))
   }
-  // If a reply's ID is taken, older versions skip that reply and store the rest of the batch. All versions must reach
+  // If a reply's ID is taken, older versions skipped that reply and stored the rest of the batch. A replay must reach
   // the same state, so before `EnableAtomicReplies` the command fails only if it stored nothing.
   if (rejected !== undefined && (state.hasAtomicReplies === true || next === state)) {
     return Result.fail(new AlreadyAnswered({ request: rejected }))
