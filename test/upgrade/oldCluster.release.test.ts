@@ -1,4 +1,4 @@
-/** The upgrade of three processes whose cluster 0.5.0 created, and that nobody has finalized. */
+/** The upgrade of three processes whose cluster 0.5.0 created, and that has never been finalized. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { FeatureLevel } from "effect-raft/engine"
