@@ -77,8 +77,6 @@ export interface Explanation {
   readonly waiting?: string
   /** The progress of a node that receives a snapshot, or the log up to its own addition. `reasons` includes it. */
   readonly catchUp?: string
-  /** A mismatch between members that makes the node reject commands, if there is one. `reasons` includes it. */
-  readonly misconfiguration?: string
   /** The other members. Empty unless this node is the leader. */
   readonly members: ReadonlyArray<MemberView>
 }

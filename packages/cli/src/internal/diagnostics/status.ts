@@ -40,18 +40,6 @@ const versionsOf = (cluster: Connect.Cluster, { responses, leader }: PollNodes.P
   )
 }
 
-/** Queries the members for mismatches that make them reject commands. A mismatch may be visible to only one side. */
-const misconfigurationsOf = ({ operator }: Connect.Cluster, { members, responses }: PollNodes.PollNodes) =>
-  Effect.forEach(
-    members.filter(({ id, isWitness }) => responses.has(id) && isWitness !== true),
-    ({ id }) =>
-      Effect.match(operator.node(id).explain(), {
-        onFailure: () => [],
-        onSuccess: ({ misconfiguration }) => misconfiguration === undefined ? [] : [[id, misconfiguration] as const]
-      }),
-    { concurrency: "unbounded" }
-  ).pipe(Effect.map((all) => new Map(all.flat())))
-
 export const reportOf = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
   const poll = yield* PollNodes.make(cluster)
   if (poll.leader === undefined) return StatusReport.make(poll, undefined, yield* noLeaderReasons(cluster, poll))
@@ -60,12 +48,11 @@ export const reportOf = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
     Effect.map(([explanation, { membership }, versions]) => ({ explanation, membership, versions })),
     Effect.option
   )
-  const [view, blocked, misconfigurations] = yield* Effect.all(
-    [leaderView, BlockedMembers.find(cluster, [...poll.responses.keys()]), misconfigurationsOf(cluster, poll)],
-    { concurrency: 3 }
+  const [view, blocked] = yield* Effect.all(
+    [leaderView, BlockedMembers.find(cluster, [...poll.responses.keys()])],
+    { concurrency: 2 }
   )
-  const report = StatusReport.withBlocked(StatusReport.make(poll, Option.getOrUndefined(view), {}), poll, blocked)
-  return StatusReport.withMisconfigurations(report, misconfigurations)
+  return StatusReport.withBlocked(StatusReport.make(poll, Option.getOrUndefined(view), {}), poll, blocked)
 })
 
 /** The escape sequence that moves the cursor up n lines and clears the screen below it. */

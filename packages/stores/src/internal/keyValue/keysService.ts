@@ -55,7 +55,6 @@ export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", 
     /** The values of `keys`, in order. The list ends early if the response is full. */
     GetMany: Replicated.query({ payload: { keys: List(Text) }, success: List(UndefinedOr(EncodedText)) }),
     Size: Replicated.query({ success: Int }),
-    List: Replicated.query({ success: List(Text) }),
     /** The keys after `after` in sorted order, as many as fit in the response. */
     ListAfter: Replicated.query({ payload: { after: UndefinedOr(Text) }, success: List(Text) })
   }
@@ -88,7 +87,6 @@ export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", 
       Get: (state, { key }) => States.find(state, key),
       GetMany: (state, { keys }) => takeFitting(valuesOf(state, keys), (text) => text?.length ?? 0),
       Size: States.size,
-      List: (state) => [...States.names(state)],
       ListAfter: (state, { after }) =>
         // Appending U+0000 gives the next string in sort order.
         takeFitting(States.names(state, after === undefined ? "" : `${after}\u0000`), ({ length }) => length)

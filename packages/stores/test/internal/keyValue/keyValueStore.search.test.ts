@@ -32,7 +32,7 @@ StateMachineTest.suite("Keys", {
     Keys.encodeCommand("ClearSome", { prefix: "d/4" })
   ],
   queries: [
-    { tag: "List", payload: {} },
+    { tag: "ListAfter", payload: { after: undefined } },
     { tag: "ListAfter", payload: { after: "a" } },
     { tag: "Size", payload: {} },
     { tag: "Get", payload: { key: "a" } },

@@ -1,6 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
-import * as VirtualTime from "../../../../../../test/fixtures/VirtualTime.ts"
 import * as Failover from "../../../../src/internal/remote/client/failover.ts"
 import { makeCommands } from "../../../fixtures/ClientQueues.ts"
 
@@ -19,20 +18,6 @@ const outcomeFrom = Effect.fnUntraced(function*(members: Readonly<Record<string,
   const send = yield* makeCommands({ failover, requestTimeout: 5000 })
   return { outcome: yield* Effect.exit(send(["app/Counter", "Add", {}])), contacted }
 })
-
-it.effect("a member that is too old to open a session gets no command, and the error names the remedy", () =>
-  Effect.gen(function*() {
-    const sent: Array<unknown> = []
-    const failover = Failover.make({
-      members: () => ["n1"],
-      request: (_, text) => Effect.sync(() => (sent.push(...JSON.parse(text).do), JSON.stringify({ seen: 9 })))
-    })
-    const send = yield* makeCommands({ failover, requestTimeout: 5000 })
-    const error = yield* VirtualTime.settle(Effect.flip(send(["app/Counter", "Add", {}])))
-
-    assert.include(String(error), "upgrade effect-raft on the members")
-    assert.deepStrictEqual(sent, [])
-  }))
 
 describe("a command that was applied", () => {
   it.effect("gets its reply from the member that still caches it", () =>

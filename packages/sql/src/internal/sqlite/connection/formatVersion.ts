@@ -3,7 +3,7 @@
  *
  * The version belongs to the replicated state and not to a command, because indexes depend on the SQL functions.
  *
- * - 5 is the current version. It needs feature level 2, and adds `sqlite/versions/versionRecord.ts`,
+ * - 5 is the current version. It adds `sqlite/versions/versionRecord.ts`,
  *   `sqlite/semantics/mathSwitch.ts` and the `content` option of FTS5. An import has version 4 until the members record
  *   their SQLite version, but has the other two from the start. Version 5 also adds `client/values/lazyRowIds.ts`.
  * - 4 is the version of 0.5.0.
