@@ -14,7 +14,7 @@ const programs = {
 }
 
 it.live(
-  "a cluster that 0.5.0 created rises to the oldest level under load, and rolls back one release",
+  "a cluster that 0.5.0 created rises to the oldest level under load, rolls back one release, and is finalized",
   () =>
     Effect.gen(function*() {
       const { current, founder, old } = programs
@@ -28,10 +28,12 @@ it.live(
         assert.deepStrictEqual([alarms, featureLevel.current], [[], FeatureLevel.oldest])
         yield* assertEqualHashes(cluster.nodes.map(({ settings }) => join(settings.directory, "app.db")))
       }
+      assert.include((yield* cluster.cli("finalize")).text, `is now at feature level ${FeatureLevel.newest}`)
+      yield* Effect.andThen(cluster.writes, cluster.verify)
       assert.deepStrictEqual(cluster.failures(), [])
 
       // A member that was forgotten on 0.5.0 learns the remedy, and so does the operator of the others.
-      yield* cluster.nodes[2]!.stop("SIGTERM")
+      yield* cluster.assertRefused(2)
       const forgotten = yield* ShopCluster.start(founder, {
         ...cluster.nodes[2]!.settings,
         directory: join(cluster.root, "forgotten")
