@@ -56,7 +56,8 @@ export const make = Effect.fnUntraced(function*(storage: Settings["storage"], pr
       members,
       directory: join(root, id),
       storage,
-      config: busyMachine
+      // An older member can join only below the newest level.
+      config: Object.keys(programs).length === 0 ? busyMachine : { ...busyMachine, featureLevel: 4 }
     }).pipe(Effect.map((started) => void nodes.set(id, started)))
   const node = (id: string) => nodes.get(id) ?? assert.fail(id)
   const cli = (...args: ReadonlyArray<string>) =>

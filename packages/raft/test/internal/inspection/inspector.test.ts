@@ -167,9 +167,9 @@ it.effect("a node with only a part has no state to show", () =>
     assert.deepInclude(yield* errorOf(remote.state!({ service })), { reason: "NotFound" })
   })))
 
-it.effect("a member that does not know these requests is named as too old", () =>
+it.effect("a member that does not know these requests is named", () =>
   Effect.gen(function*() {
     const endpoints = { request: () => Effect.succeed(`{"not":"understood"}`) }
     const remote = InspectionRequests.client(new Remote("n2", { endpoints, timeout: 1000 }), "n2")
-    for (const { message } of yield* errorsOf(remote)) assert.match(message, /n2.*too old.*0\.9\.0/)
+    for (const { message } of yield* errorsOf(remote)) assert.match(message, /n2 failed: it runs a version/)
   }))
