@@ -6,6 +6,8 @@ import { Auctions, expiry, handlers, initial, type State } from "../../../fixtur
 it.each<[string, Replicated.LayerOptions<State>]>([
   ["must be a positive integer, but is 0", { ...expiry, dueVersion: 0 }],
   ["must be a positive integer, but is 1.5", { ...expiry, dueVersion: 1.5 }],
+  ["has due without onDue", { due: expiry.due } as never],
+  ["has onDue without due", { onDue: expiry.onDue } as never],
   ["needs due and onDue", { dueVersion: 2, previousDue: expiry }],
   ["needs a dueVersion above 1", { ...expiry, previousDue: expiry }],
   ["needs both due and onDue", { ...expiry, dueVersion: 2, previousDue: { onDue: expiry.onDue } as never }],
