@@ -1,6 +1,6 @@
 /**
  * Decodes what a step declares that it reads, and accepts values that fail a check. Undeclared fields are ignored,
- * except inside the value that the step replaces, where they would be lost.
+ * except inside the value that the step replaces, where they would be lost. So would map entries whose keys merge.
  */
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
@@ -11,7 +11,10 @@ import * as StrictDecoder from "../../schema/codec/parsers/strictDecoder.ts"
 import { closestIn, retryUnchecked } from "../../schema/codec/parsers/uncheckedCodec.ts"
 import { setField } from "../../schema/values/strictJson.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
+import * as Path from "../snapshot/fieldPath.ts"
 import type { Reading } from "../snapshot/jsonScanner.ts"
+import * as MergedKeys from "../snapshot/mergedKeys.ts"
+import * as PartCodec from "../snapshot/partCodec.ts"
 import * as StreamingDecoder from "../snapshot/streamingDecoder.ts"
 import type { Codec, Fields } from "./step.ts"
 import * as StoredJson from "./storedJson.ts"
@@ -20,15 +23,23 @@ import type { Row } from "./storedRows.ts"
 const undeclared = (replaced: string, detail: string): Error =>
   new Error(`the step must declare every stored field of ${replaced}, because it replaces that value (${detail})`)
 
+const merged = (replaced: string): Error =>
+  new Error(
+    `${MergedKeys.describe([Path.field(replaced)])}. Read them with their former schema, and merge their entries`
+  )
+
 /** `replaced` names the step's field, if the value is part of it. */
 const decoderOf = (ast: SchemaAST.AST, replaced?: string): (json: unknown) => unknown => {
   const schema = Schema.make<Codec>(ast)
   const parse = closestIn(schema, CompiledParsers.decoder(Schema.toCodecJson(schema)))
   if (replaced === undefined) return retryUnchecked(parse)
   const decode = retryUnchecked(StrictDecoder.decoder(schema, parse))
+  const codec = PartCodec.make(ast, "unchecked")
   return (json) => {
     try {
-      return decode(json)
+      const value = decode(json)
+      if (MergedKeys.find(codec, json, value, []) !== undefined) throw merged(replaced)
+      return value
     } catch (error) {
       throw error instanceof StrictDecoder.UnknownField ? undeclared(replaced, lineOf(error)) : error
     }
@@ -76,7 +87,11 @@ const readLarge = (ast: SchemaAST.AST, json: unknown, replaced?: string): Readin
   const partial: ChunkPlan.Plan = plan._tag === "Entries"
     ? { ...plan, codec, value: whole }
     : { _tag: "Elements", kind: plan.kind, indexes: plan.indexes, codec, element: whole }
-  return StoredJson.scan(StoredJson.textOf(json), (source) => StreamingDecoder.read(partial, source))
+  return StoredJson.scan(StoredJson.textOf(json), function*(source) {
+    const value = yield* StreamingDecoder.read(partial, source)
+    if (replaced !== undefined && source.mergedKeys !== undefined) throw merged(replaced)
+    return value
+  })
 }
 
 function* readStruct({ propertySignatures }: SchemaAST.Objects, json: Row, replaced?: string): Reading<unknown> {

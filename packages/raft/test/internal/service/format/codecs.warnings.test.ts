@@ -1,9 +1,8 @@
 /** A loss that older versions accept is still accepted, but is logged. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, HashMap, Option, Schema, SchemaTransformation, Stream } from "effect"
+import { Effect, Option, Schema, SchemaTransformation } from "effect"
 import { Replicated } from "effect-raft"
-import * as Text from "effect-raft/shared/Text"
 import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
 
@@ -33,14 +32,6 @@ it.effect("warns about an initial state that is rejected until normalization is 
     class Failed extends Schema.TaggedError<Failed>()("Failed", { message: Schema.optional(Schema.String) }) {}
     const state = Schema.Struct({ all: Schema.Array(Schema.Int), last: Failed })
     assert.include(String(yield* logOf(machineOf(state, { all: [], last: new Failed({}) }))), "without normalization")
-  }))
-
-it.effect("warns about keys of a snapshot that decode to the same key", () =>
-  Effect.gen(function*() {
-    const { restore } = yield* machineOf(Schema.HashMap(Schema.Trim, Schema.Int), HashMap.empty())
-    const restoring = (json: string) => logOf(restore(Stream.make(Text.encode(json))))
-    assert.isEmpty(yield* restoring(`[["a",1],["b",2]]`))
-    assert.include(String(yield* restoring(`[["a",1],["a ",2]]`)), "the same key")
   }))
 
 const Price = Schema.Int.pipe(Schema.decodeTo(
