@@ -42,6 +42,7 @@ const routes = Layer.mergeAll(
   WatchRoute.layer("/flags/:name", Flags, "Get"),
   WatchRoute.layer("/find/:name", Flags, "Find"),
   WatchRoute.layer("/now", Flags, "Now", { refreshInterval: "100 millis" }),
+  WatchRoute.layer("/seconds", Flags, "Now"),
   WatchRoute.layer("/few/:name", Flags, "Get", { maxStreams: 1 }),
   WatchRoute.layer("/some", Flags, "Some", { fields: user }),
   WatchRoute.layer("/named/:name", Flags, "Get", { hosts: ["app.example"] })
@@ -96,13 +97,16 @@ describe("a watched query as server-sent events", () => {
       }
     }).pipe(quiet))
 
-  it.live("sends results that only time has changed, with a refresh interval", () =>
-    Effect.gen(function*() {
-      const { event } = yield* open(`${(yield* serve).url}/now`)
-      const [first, second, third] = yield* Effect.all([event, event, event])
-      assert.isAbove(second.data, first.data)
-      assert.isAbove(third.data, second.data)
-    }).pipe(quiet))
+  it.live.each(["now", "seconds"])(
+    "sends results that only time has changed, at /%s",
+    (path) =>
+      Effect.gen(function*() {
+        const { event } = yield* open(`${(yield* serve).url}/${path}`)
+        const [first, second, third] = yield* Effect.all([event, event, event])
+        assert.isAbove(second.data, first.data)
+        assert.isAbove(third.data, second.data)
+      }).pipe(quiet)
+  )
 
   it("rejects an invalid refresh interval before it serves a request", () => {
     assert.throws(() => WatchRoute.layer("/now", Flags, "Now", { refreshInterval: 0 }), /refreshInterval.* is 0 ms/)

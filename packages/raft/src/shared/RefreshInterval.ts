@@ -5,6 +5,9 @@ import * as Millis from "./Millis.ts"
 const min = 100
 const max = 86_400_000
 
+/** The interval of a query that takes `now`, unless its watch sets one. In milliseconds. */
+export const byDefault = 1000
+
 export const isValid = (millis: unknown): millis is number =>
   typeof millis === "number" && millis >= min && millis <= max
 

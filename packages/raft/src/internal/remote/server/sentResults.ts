@@ -25,6 +25,11 @@ export class SentResults {
     return sent !== undefined && hash !== undefined && sent.hashes.has(hash)
   }
 
+  /** Like `has`, for the latest revision at which any result of the query was sent. */
+  includes(query: QueryRequest, hash: string | undefined): boolean {
+    return hash !== undefined && this.queries.get(keyOf(query))?.hashes.has(hash) === true
+  }
+
   add(query: QueryRequest, revision: number, hash: string): void {
     const sent = this.find(query, revision)
     if (sent !== undefined) {

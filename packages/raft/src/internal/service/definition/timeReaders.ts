@@ -28,3 +28,7 @@ export const takesTime = (handler: unknown): boolean => {
   return handler.length >= 4 || /\.\.\.|=/.test(head.replaceAll(/\{[^{}]*\}|\[[^[\]]*\]/g, "")) ||
     /\barguments\b|\[native code\]/.test(source)
 }
+
+/** The application's queries whose result can change while the state does not. */
+export const timedQueriesOf = ({ described: { id, queries }, handlers }: HostedService): ReadonlySet<string> =>
+  new Set(Object.keys(queries).filter((tag) => isChecked(id) && takesTime(Reflect.get(handlers, tag))))

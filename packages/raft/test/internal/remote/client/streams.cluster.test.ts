@@ -64,7 +64,7 @@ const behindProxy = Effect.fnUntraced(function*(cluster: Cluster, route: (count:
 })
 
 it.effect.each([false, true])(
-  "a time-dependent watch rests behind a round-robin proxy (another service is busy: %s)",
+  "a time-dependent watch follows the time without spinning behind a round-robin proxy (another service is busy: %s)",
   (isBusy) =>
     scenario(Effect.fnUntraced(function*(cluster) {
       const { requests, watch } = yield* behindProxy(cluster, (count) => `n${count % 3 + 1}`)
@@ -72,13 +72,26 @@ it.effect.each([false, true])(
       // The slow consumer rejoins late, and so cancels the poll of the other watch.
       const [times, bids] = [yield* record(watch("Time"), 300), yield* record(watch("Bids"))]
       yield* Effect.sleep("25 seconds")
-      assert.isAtMost(times.splice(0).length, members.length)
-      assert.isBelow(requests(), 15)
+      assert.deepStrictEqual(times, times.toSorted((a, b) => Number(a) - Number(b)))
+      assert.isAtLeast(times.length, 20)
+      assert.isAtMost(times.splice(0).length, 26 * members.length)
+      assert.isBelow(requests(), 200)
       yield* Effect.andThen(cluster.leader.run(bid), Effect.sleep(500))
       assert.isNotEmpty(times)
       assert.deepStrictEqual(bids, [1, 2])
     }, Effect.scoped))
 )
+
+it.effect("a member sends no cached result that is older than the one from another member", () =>
+  scenario(Effect.fnUntraced(function*(cluster) {
+    const other = yield* behindProxy(cluster, () => "n2")
+    yield* Effect.andThen(record(other.watch("Time")), Effect.sleep(100))
+    const { watch } = yield* behindProxy(cluster, (count) => count < 2 ? ["n1", undefined][count] : "n2")
+    const times = yield* record(watch("Time"))
+    yield* Effect.sleep(3000)
+    assert.deepStrictEqual(times, times.toSorted((a, b) => Number(a) - Number(b)))
+    assert.isAtLeast(times.length, 3)
+  }, Effect.scoped)))
 
 it.effect.each([{ second: undefined, within: 500 }, { second: "n2", within: 71_000 }])(
   "a watch receives another version's result for the same state within $within ms",
