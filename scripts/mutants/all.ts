@@ -18,6 +18,7 @@ import { rehearsals } from "./rehearsals.ts"
 import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
 import { shutdown } from "./shutdown.ts"
+import { silentLosses } from "./silentLosses.ts"
 import { sql } from "./sql.ts"
 import { sqlConsole } from "./sqlConsole.ts"
 import { sqlFiles } from "./sqlFiles.ts"
@@ -45,6 +46,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...deadlines,
   ...timeEdits,
   ...datedServices,
+  ...silentLosses,
   ...work,
   ...shutdown,
   ...parts,
