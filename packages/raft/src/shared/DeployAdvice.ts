@@ -137,3 +137,10 @@ export const restoreInitialState = "Restore the initial state and the deployed m
 /** For a service that has a state, but that the next version does not run. */
 export const listOrRetire = (service: string): string =>
   `List the service again, or discard its state with Replicated.retired("${service}")`
+
+/**
+ * The remedy for a deadline that is a date, in a service that uses cluster time.
+ *
+ * @category constants
+ */
+export const useDates = "Pass `time: \"date\"` to `toLayer`. If the service is deployed, also pass `toDates`"

@@ -3,17 +3,20 @@ import type { EngineClock } from "./engineClock.ts"
 
 const fraction = 0.01
 
-/** The burst allowance, in milliseconds of work, lets the first runs on a small state start without delay. */
-const burstMillis = 500
-
 export class TimeBudget {
   /** The work must not start again before this time. */
   exhaustedUntil = Number.NEGATIVE_INFINITY
+  private readonly burstMillis: number
+
+  /** The burst allowance, in milliseconds of work, lets the first runs on a small state start without delay. */
+  constructor(burstMillis = 500) {
+    this.burstMillis = burstMillis
+  }
 
   /** `minPeriod` is the time that this run uses up at least, for work that another resource limits too. */
   charge(millis: number, now: number, minPeriod = 0): void {
     const period = Math.max(minPeriod, millis / fraction)
-    this.exhaustedUntil = Math.max(this.exhaustedUntil, now - burstMillis / fraction) + period
+    this.exhaustedUntil = Math.max(this.exhaustedUntil, now - this.burstMillis / fraction) + period
   }
 }
 

@@ -20,7 +20,7 @@ const leaderless: CommandRouting = { leader: undefined, isAwaited: true, route: 
 
 const make = (
   limits: Partial<typeof config> = {},
-  admission: Pick<Admission, "check" | "fallback" | "rejectionOf"> = permissiveAdmission()
+  admission: Pick<Admission, "check" | "fallback" | "refusalOf" | "rejectionOf"> = permissiveAdmission()
 ) => {
   const sent: Array<ForwardedCommand> = []
   const proposals = new Proposals({ ...config, ...limits }, () => {}, admission)
@@ -239,7 +239,12 @@ describe("commands", () => {
   it.effect("pass the admission check once, however they are batched", () =>
     Effect.gen(function*() {
       let checks = 0
-      const admission = { check: uniform, fallback: () => undefined, rejectionOf: () => (checks++, undefined) }
+      const admission = {
+        check: uniform,
+        fallback: () => undefined,
+        refusalOf: () => undefined,
+        rejectionOf: () => (checks++, undefined)
+      }
       const { add, propose } = make({ maxEntriesPerMessage: 2 }, admission)
       for (const command of ["a", "b", "c", "d"]) yield* propose(command)
       assert.deepStrictEqual([add(0, 1).length, add(0, 3).length, checks], [2, 2, 4])
@@ -363,6 +368,7 @@ describe("commands that wait for a leader", () => {
             return check
           },
           fallback: () => undefined,
+          refusalOf: () => undefined,
           rejectionOf
         }
       )
@@ -387,6 +393,7 @@ describe("commands that wait for a leader", () => {
             return check
           },
           fallback: () => undefined,
+          refusalOf: () => undefined,
           rejectionOf
         }
       )

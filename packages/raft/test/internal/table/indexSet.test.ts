@@ -5,8 +5,8 @@ import { CommandFailed } from "effect-raft/StateMachine"
 import * as Table from "effect-raft/Table"
 import { sharedRowsCapability } from "../../../src/internal/capabilities/serviceCapabilities.ts"
 import { hasConsumed } from "../../../src/internal/service/machine/backlogProgress.ts"
-import { mutationCount } from "../../../src/internal/table/indexSet.ts"
 import { declarationsOf, machineOf, start } from "../../fixtures/DeclaredStates.ts"
+import { assertChecksums } from "../../fixtures/rowChecksums.ts"
 
 class Row extends Schema.Class<Row>("Row")({
   isOpen: Schema.mutableKey(Schema.Boolean),
@@ -146,14 +146,14 @@ it.effect("before rows are shared, removing an edited row still fails its comman
   }))
 
 it("checksums follow their rows through splits, merges and an expiry", () => {
-  const before = mutationCount()
   const ids = Array.from({ length: 1200 }, (_, at) => at * 7919 % 1200)
   const full = ids.reduce((rows, id) => set(rows, id, rowOf(id)), checked(filled(0)))
   for (const start of [full, Table.expire(full, "byTime", { now: 400 })]) {
+    assertChecksums(start)
+    assertChecksums(ids.slice(0, 900).reduce((rows, id) => Table.remove(rows, id), start))
     const emptied = ids.reduce((rows, id) => Table.remove(rows, id), start)
     assert.strictEqual(Table.size(Table.remove(set(emptied, 1, rowOf(1)), 1)), 0)
   }
-  assert.strictEqual(mutationCount(), before)
 })
 
 it.effect("two tables that share their rows keep the checksums of their own indexes", () =>
@@ -162,10 +162,9 @@ it.effect("two tables that share their rows keep the checksums of their own inde
     const Down = Table.schema(Schema.Int, Schema.Int, { indexes: { byValue: (value) => [-value] } })
     const up = Table.fromIterable(Up, Array.from({ length: 100 }, (_, id) => [id, id] as const))
     const machine = yield* machineOf(Schema.Struct({ up: Up, down: Down }), { up, down: Table.empty(Down) })
-    const before = mutationCount()
     yield* machine.run((state) => ({ up: state.up, down: state.up }))
     yield* machine.run((state) => ({ up: Table.set(state.up, 50, -1), down: Table.set(state.down, 50, 200) }))
     const state = yield* machine.current
     assert.deepStrictEqual([Table.due(state.up, "byValue"), Table.due(state.down, "byValue")], [-1, -200])
-    assert.strictEqual(mutationCount(), before)
+    for (const table of [state.up, state.down]) assertChecksums(table)
   }))

@@ -7,7 +7,7 @@ import { lineOf } from "../../reporting/defects.ts"
 import * as CompiledParsers from "../../schema/codec/parsers/compiledParsers.ts"
 import { lossless, retryUnchecked } from "../../schema/codec/parsers/uncheckedCodec.ts"
 import type { Operation } from "../../service/definition/registry.ts"
-import { isExpectedError } from "../../service/machine/stateMachine.ts"
+import { isExpectedError } from "../../service/machine/replies.ts"
 import * as Values from "./values.ts"
 
 export interface Reply {

@@ -6,6 +6,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { type Assumption, holds } from "../../../shared/Assumptions.ts"
+import { prototypeOf } from "./readOnly.ts"
 
 /** Matches a constructor or a private member, also as compiled by TypeScript, Babel, SWC or esbuild. */
 const hiddenState = /(?<![.\w])constructor\s*\(|\.#[\p{L}_$]|_classPrivate|_class_private|__private(Get|Method)/u
@@ -59,7 +60,7 @@ const builtIns: ReadonlyArray<unknown> = [Map.prototype, Set.prototype, Date.pro
 
 /** Tests only the object itself, not the objects that it contains. */
 export const isPlainValue = (value: object): boolean => {
-  const prototype: unknown = Object.getPrototypeOf(value)
+  const prototype = prototypeOf(value)
   if (prototype === Object.prototype || prototype === Array.prototype || prototype === null) return true
   if (builtIns.includes(prototype) || isUrl(value)) return Object.keys(value).length === 0
   return value instanceof Uint8Array || Option.isOption(value) || Result.isResult(value) || hasOnlyDeclaredFields(value)

@@ -7,7 +7,7 @@ import { stepSize } from "../../../../src/internal/sortedMap/keySort.ts"
 import * as ChunkPlan from "../../../../src/internal/state/snapshot/chunkPlan.ts"
 import { JsonScanner } from "../../../../src/internal/state/snapshot/jsonScanner.ts"
 import * as StreamingDecoder from "../../../../src/internal/state/snapshot/streamingDecoder.ts"
-import { mutationCount } from "../../../../src/internal/table/indexSet.ts"
+import { assertChecksums } from "../../../fixtures/rowChecksums.ts"
 
 const Row = Schema.Struct({
   text: Schema.String,
@@ -88,10 +88,9 @@ it.each(Object.keys(disorders))("a restored table equals one that is built row b
     assert.deepStrictEqual(contentOf(restored.rows), contentOf(expected), `seed ${seed}`)
     assert.deepStrictEqual(restored.after, after)
 
-    // A write takes a row for mutated if its checksum is wrong.
-    const mutations = mutationCount()
+    assertChecksums(restored.rows)
     const emptied = entries.reduce((table, [key]) => Table.remove(table, key), restored.rows)
-    assert.deepStrictEqual([contentOf(emptied).flat(), mutationCount()], [[], mutations], `seed ${seed}`)
+    assert.deepStrictEqual(contentOf(emptied).flat(), [], `seed ${seed}`)
   }
 })
 

@@ -8,6 +8,7 @@ import { Calendar, withoutNode } from "../../../../src/internal/clocks/calendar.
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
 import { capabilities } from "../../../../src/internal/service/legacy/capabilities.ts"
 import { DueHandlers, type Options } from "../../../../src/internal/service/machine/dueHandlers.ts"
+import { EntryClock } from "../../../../src/internal/service/seal/entryClock.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 import * as TypedNodes from "../../../clusters/TypedNodes.ts"
 
@@ -61,6 +62,8 @@ describe("a cluster keeps running", () => {
   })
 })
 
+const unsealed = { entryClock: new EntryClock(), isSealed: () => false }
+
 const rulesOf = (state: Schema.Codec<unknown, unknown>) => Codecs.make({ state, commands: {} }).rules
 
 it.effect("a changed state that fails a check is kept, and logged once", () => {
@@ -68,6 +71,7 @@ it.effect("a changed state that fails a check is kept, and logged once", () => {
   return Effect.gen(function*() {
     const logged: Array<Effect.Effect<void>> = []
     const changes = new DueHandlers({
+      ...unsealed,
       id: "app/Counter",
       rules: rulesOf(Schema.Int.check(Schema.isLessThan(5, { message: "it is too large" }))),
       due: undefined,
@@ -89,7 +93,14 @@ it("a stack overflow in due or onDue is rethrown, because other nodes may have a
     throw new RangeError("Maximum call stack size exceeded")
   }
   const rules = rulesOf(Schema.Any)
-  const changes = new DueHandlers({ id: "app/Counter", rules, due: exhausted, onDue: exhausted, log: () => {} })
+  const changes = new DueHandlers({
+    ...unsealed,
+    id: "app/Counter",
+    rules,
+    due: exhausted,
+    onDue: exhausted,
+    log: () => {}
+  })
   assert.throws(() => changes.dueOf(1, ["app/Counter+due"]), RangeError)
   assert.throws(() => changes.change(1, 0, []), RangeError)
 })
@@ -98,7 +109,7 @@ it("due is called once per state change, because it may scan the whole state", (
   const calls: Array<unknown> = []
   const due = (state: unknown) => calls.push(state)
   const rules = rulesOf(Schema.Any)
-  const changes = new DueHandlers({ id: "app/Counter", rules, due, onDue: undefined, log: () => {} })
+  const changes = new DueHandlers({ ...unsealed, id: "app/Counter", rules, due, onDue: undefined, log: () => {} })
   assert.deepStrictEqual(["a", "a", "b", "b", "a"].map((state) => changes.dueOf(state, ["app/Counter+due"])), [
     1,
     1,
@@ -112,6 +123,7 @@ it("due is called once per state change, because it may scan the whole state", (
 it("an earlier warning about onDue does not hide its exception", () => {
   let lines = 0
   const changes = new DueHandlers({
+    ...unsealed,
     id: "app/Counter",
     rules: rulesOf(Schema.Int.check(Schema.isLessThan(5))),
     due: undefined,
@@ -126,7 +138,15 @@ it("an earlier warning about onDue does not hide its exception", () => {
 const agreed = ["app/Counter+due"]
 const first = (state: unknown): number => Object(state)[0] ?? Infinity
 const handlersOf = (options: Partial<Options>) =>
-  new DueHandlers({ id: "app/Counter", rules: rulesOf(Schema.Any), due: first, onDue: fail, log: () => {}, ...options })
+  new DueHandlers({
+    ...unsealed,
+    id: "app/Counter",
+    rules: rulesOf(Schema.Any),
+    due: first,
+    onDue: fail,
+    log: () => {},
+    ...options
+  })
 
 describe("a call of onDue for the deadline 10 at the time 100", () => {
   const call = (onDue: () => unknown) => {
