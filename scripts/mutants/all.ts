@@ -17,6 +17,7 @@ import { reads } from "./reads.ts"
 import { rehearsals } from "./rehearsals.ts"
 import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
+import { seal } from "./seal.ts"
 import { shutdown } from "./shutdown.ts"
 import { silentLosses } from "./silentLosses.ts"
 import { sql } from "./sql.ts"
@@ -42,6 +43,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...releases,
   ...rehearsals,
   ...states,
+  ...seal,
   ...dates,
   ...deadlines,
   ...timeEdits,

@@ -61,8 +61,8 @@ export const datedServices: ReadonlyArray<Row> = [
   {
     name: "every-service-waits-for-the-date",
     file: "raft/serviceClients.ts",
-    find: "isDated(service) ? node.calendar?.source : undefined",
-    replace: "node.calendar?.source",
+    find: "isDated(service) ? node.typed?.calendar?.source : undefined",
+    replace: "node.typed?.calendar?.source",
     removes: "serves a service in cluster time while the cluster has no date",
     test: "packages/raft/test/internal/service/machine/datedServices.cluster.test.ts"
   }

@@ -10,7 +10,10 @@ import { cases } from "./sandboxCases.ts"
 
 const files = {
   "cases.js": stripTypeScriptTypes(readFileSync(join(import.meta.dirname, "sandboxCases.ts"), "utf8")),
+  "seal.js": stripTypeScriptTypes(readFileSync(join(import.meta.dirname, "../runtimes/sealProgram.ts"), "utf8")),
   "nodes.test.js": `import { cases } from "./cases.js"
+    import * as Seal from "./seal.js"
+    test("handlers are sealed", async () => expect(await Seal.run()).toBe(Seal.expected), 120_000)
     for (const [name, run] of Object.entries(cases)) test(name, run, 120_000)`
 }
 
@@ -19,5 +22,5 @@ export const passesCases = Effect.fnUntraced(function*(directory: string, runner
   Application.write(directory, files)
   const [port] = yield* freePorts(1)
   const output = yield* Application.run(directory, [runner, ...args], { CLOSED_PORT: `${port}`, NO_COLOR: "1" })
-  assert.match(output, new RegExp(`Tests:? +${Object.keys(cases).length} passed`))
+  assert.match(output, new RegExp(`Tests:? +${Object.keys(cases).length + 1} passed`))
 })

@@ -1,6 +1,7 @@
 /** Tests a cluster with one node each on Node.js, Bun and Deno, and the shutdown on Bun and Deno. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
+import { execFileSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { Authority } from "../../packages/transport/test/Certificates.ts"
@@ -11,6 +12,7 @@ import { programOf } from "../fixtures/programs.ts"
 import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import * as Mixed from "../upgrade/MixedClients.ts"
 import * as Binaries from "./binaries.ts"
+import { expected } from "./sealProgram.ts"
 
 const [bun, deno] = [Binaries.bun(), Binaries.deno()]
 
@@ -94,5 +96,17 @@ describe.each([["Bun", bun, []], ["Deno", deno, ["run", "-A"]]])("on %s", (_, ex
         const ending = yield* child.stop(signal)
         assert.deepStrictEqual([child.output().includes("released"), ending], [true, signal], child.output())
       })
+  )
+})
+
+it.each([
+  ["Bun", bun, "-e"],
+  ["Deno", deno, "eval"],
+  ["the newest Node", Binaries.node(Binaries.nodeVersions.newest), "-e"]
+])("handlers are sealed on %s", (_, executable, flag) => {
+  const code = `import("./sealProgram.ts").then(({ run }) => run()).then(console.log)`
+  assert.strictEqual(
+    execFileSync(executable, [flag, code], { cwd: import.meta.dirname, encoding: "utf8" }).trim(),
+    expected
   )
 })

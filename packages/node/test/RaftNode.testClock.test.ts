@@ -41,7 +41,7 @@ describe.each(["cluster", "date"] as const)("with time: %s", (time) => {
   it.effect("decades pass with one entry per deadline, beside a watch, locks, SQL and the stores", () =>
     Effect.gen(function*() {
       const watch = yield* Effect.forkChild(Stream.runCollect(Stream.take(Replicated.watch(Alarms, "Rung"), 3)))
-      const first = yield* set(newYear + day)
+      const first = yield* set(40 * 365 * day)
       yield* TestClock.adjust("1 minute")
       const before = yield* lastIndex
       yield* TestClock.setTime(newYear)

@@ -192,7 +192,7 @@ describe("a bug in a typed service", () => {
       ["throws", "applies every command"],
       ["breaks its schema", "applies every command"],
       ["cannot be saved", "applies every command"],
-      ["mutates", "the state at the time of the request"]
+      ["mutates", "applies every command"]
     ] as const
   )("is detected: %s", ([bug, title]) =>
     Effect.map(failing(bill(bug)), (failed) => {

@@ -20,13 +20,11 @@ class Notes extends Replicated.Service<Notes>()("test/Notes", {
   )
 }
 
-const layer = (isStrict: boolean) =>
-  Notes.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }).pipe(
-    Layer.provide(MemoryStorage.layer),
-    Layer.provide(MemoryNetwork.layerTransport),
-    Layer.provide(MemoryNetwork.layer()),
-    Layer.provide(Layer.succeed(Replicated.RejectInvalidStates, isStrict))
-  )
+const layer = Notes.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }).pipe(
+  Layer.provide(MemoryStorage.layer),
+  Layer.provide(MemoryNetwork.layerTransport),
+  Layer.provide(MemoryNetwork.layer())
+)
 
 const retryUntilLeader = <A>(effect: Effect.Effect<A, Replicated.RequestError>) =>
   Effect.retry(effect, { while: ({ _tag }) => _tag === "NotLeader", schedule: Schedule.spaced("20 millis") })
@@ -34,13 +32,12 @@ const retryUntilLeader = <A>(effect: Effect.Effect<A, Replicated.RequestError>) 
 const defectOf = (exit: Exit.Exit<unknown, unknown>): string =>
   Exit.isFailure(exit) && Cause.hasDies(exit.cause) ? String(Cause.squash(exit.cause)) : assert.fail(String(exit))
 
-const run = <A, E>(isStrict: boolean, effect: Effect.Effect<A, E, Notes | Raft.Raft>) =>
-  effect.pipe(Effect.provide(Layer.provideMerge(layer(isStrict), RunningClock.layer)))
+const run = <A, E>(effect: Effect.Effect<A, E, Notes | Raft.Raft>) =>
+  effect.pipe(Effect.provide(Layer.provideMerge(Layer.fresh(layer), RunningClock.layer)))
 
 describe("the client of a typed service", () => {
   it.effect("gets a defect if a handler throws or a command is invalid", () =>
     run(
-      false,
       Effect.gen(function*() {
         const notes = yield* Notes
         const raft = yield* Raft.Raft
@@ -55,14 +52,13 @@ describe("the client of a typed service", () => {
         assert.strictEqual((yield* raft.status).last, last)
 
         assert.match(defectOf(yield* Effect.exit(notes.Add({ note: 5, weight: 1 }))), /TypeError.*toUpperCase/)
-        assert.strictEqual(yield* notes.Add({ note: "b", weight: 0.5 }), 1.5)
-        assert.strictEqual(yield* notes.Count(), 1.5)
+        assert.strictEqual(yield* notes.Add({ note: "b", weight: 2 }), 3)
+        assert.strictEqual(yield* notes.Count(), 3)
       })
     ))
 
-  it.effect("gets a defect for a state that violates its schema, if the service rejects invalid states", () =>
+  it.effect("gets a defect for a state that violates its schema", () =>
     run(
-      true,
       Effect.gen(function*() {
         const notes = yield* Notes
         yield* retryUntilLeader(notes.Add({ note: "a", weight: 1 }))

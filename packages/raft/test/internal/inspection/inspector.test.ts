@@ -30,14 +30,14 @@ const text = "é\n".repeat(1000)
 const user = (seenAt: number) => ({ seenAt, token: Redacted.make("secret"), text })
 
 const start = Effect.fnUntraced(function*(options: MixedCluster.Options = {}, allowsRemoteChanges = true) {
-  /** The tables that commands have replaced. */
+  /** The tables that commands have replaced, by the number of earlier visits. */
   const replaced: Array<WeakRef<object>> = []
   const initial = { visits: 0, users: Table.fromIterable(Rows, Array.from({ length: size }, (_, id) => [id, user(0)])) }
   const layer = Users.toLayer(
     initial,
     {
       Visit: ({ users, visits }, { id }, { index }) => {
-        replaced.push(new WeakRef(users))
+        replaced[visits] = new WeakRef(users)
         return [{ visits: visits + 1, users: Table.set(users, id, user(index)) }, index]
       }
     },

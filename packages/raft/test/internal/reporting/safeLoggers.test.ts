@@ -58,7 +58,8 @@ describe("a logger that throws", () => {
       const layer = Counter.toLayer(
         0,
         { Add: (total) => [total + 1, total + 1], Total: (total) => total },
-        { due: (total) => total === 1 ? 1 : Infinity, onDue: () => 1000 }
+        // `due` fails for the new state, which each node logs.
+        { due: (total) => total === 50 ? Number.NaN : total === 1 ? 1 : Infinity, onDue: () => 50 }
       )
       const { start } = yield* TypedCluster.make()
       const nodes = yield* Effect.forEach(
@@ -71,6 +72,6 @@ describe("a logger that throws", () => {
       yield* TestClock.adjust("5 seconds")
 
       const totals = yield* Effect.forEach(counters, (counter) => counter.Total(undefined, { consistency: "stale" }))
-      assert.deepStrictEqual(totals, [1000, 1000, 1000])
+      assert.deepStrictEqual(totals, [50, 50, 50])
     }).pipe(Effect.provideService(References.MinimumLogLevel, "All"), Random.withSeed("throwing loggers")))
 })

@@ -222,8 +222,8 @@ scenario("a leader that gets no other clock does not trust its own", {}, functio
 })
 
 scenario(
-  "a cluster without dates sends no clocks",
-  { release: Auctions.toLayer(initial, handlers, expiry) },
+  "below feature level 5, a cluster without dates sends no clocks",
+  { release: Auctions.toLayer(initial, handlers, expiry), featureLevel: 4 },
   function*(...all) {
     for (const node of all) yield* Effect.all([node.lead, node.stamp, node.get, Effect.sleep(4000)])
     assert.deepStrictEqual(all.map(({ host }) => host.dateMessages), [0, 0, 0])

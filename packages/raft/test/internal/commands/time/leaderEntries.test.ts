@@ -105,6 +105,8 @@ describe("an idle cluster", () => {
           assert.strictEqual(notes, before)
           yield* Effect.andThen(cluster.leader.run(stamp), Effect.sleep("10 seconds"))
           assert.isAbove(notes, before)
-        })
+        }),
+      // From level 5, the side channel also carries the members' clocks.
+      { config: { featureLevel: 4 } }
     ))
 })

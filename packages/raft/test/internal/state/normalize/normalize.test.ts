@@ -11,7 +11,9 @@ import { inspect } from "node:util"
 type Codec = Schema.Codec<unknown, unknown>
 type Machine = StateMachine["Service"]
 
-const agree = (machine: Machine) => machine.agree?.(machine.abilities ?? []) ?? Effect.void
+/** Without the seal, a value that fails a check is stored too. */
+const unsealed = ({ abilities = [] }: Machine) => abilities.filter((name) => !name.includes("sealed"))
+const agree = (machine: Machine) => machine.agree?.(unsealed(machine)) ?? Effect.void
 const get = (machine: Machine, tag = "Get") => machine.read({ tag, payload: {} }, 1)
 const hashOf = ({ keep }: Machine) => [keep?.()?.form, ...keep?.()?.bytes() ?? []].join()
 const apply = (machine: Machine, text: string) =>
@@ -92,7 +94,7 @@ describe.each(normalized)("%s is kept as a snapshot restores it", (_, schema, gi
     Effect.gen(function*() {
       const machine = yield* layerOf(state, {}, {}, { due: () => 0, onDue: () => value }).machine
       yield* agree(machine)
-      machine.wake?.(1, machine.abilities ?? [])
+      machine.wake?.(1, unsealed(machine))
       assert.strictEqual(show(yield* get(machine)), expected)
     }))
 
@@ -195,7 +197,7 @@ describe("a payload", () => {
   })
 })
 
-describe("a caller that mutates a result", () => {
+describe("below feature level 5, a caller that mutates a result", () => {
   const Offer = Schema.Struct({ ends: Schema.Date, tags: Schema.mutable(Schema.Array(Schema.String)) })
   const All = Schema.HashMap(Schema.String, Schema.Date)
   class Offers extends Replicated.Service<Offers>()("test/Offers", {
@@ -203,6 +205,7 @@ describe("a caller that mutates a result", () => {
     commands: { Touch: Replicated.command({ success: Offer }) },
     queries: { Get: Replicated.query({ success: Offer }), All: Replicated.query({ success: All }) }
   }) {}
+  const level4 = { config: { featureLevel: 4 } }
   const offer = () => ({ ends: new Date(0), tags: [] })
   const layer = Offers.toLayer(
     { offer: offer(), all: HashMap.make(["a", new Date(0)]) },
@@ -223,7 +226,7 @@ describe("a caller that mutates a result", () => {
         assert.lengthOf(results, 4)
         for (const { ends, tags } of results) tags.push(`${ends.setTime(1)}`)
         assert.deepStrictEqual(yield* offers.Get(), offer())
-      })))))
+      })), level4)))
 
   it("fails a TestCluster scenario if the result is a shared collection", async () => {
     const exit = await Effect.runPromiseExit(TestCluster.scenario(layer, (cluster) =>
@@ -232,7 +235,7 @@ describe("a caller that mutates a result", () => {
         yield* Effect.andThen(touch, Effect.sleep("5 seconds"))
         for (const [, date] of yield* cluster.node("n3").run(Offers.use(({ All }) => All()))) date.setTime(1)
         yield* touch
-      })))
+      }), level4))
     assert.match(String(exit), /Failure.*state/s)
   })
 })

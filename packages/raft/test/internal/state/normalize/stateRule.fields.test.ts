@@ -25,7 +25,8 @@ const hashOf = ({ keep }: Machine) => [...keep?.()?.bytes() ?? assert.fail()].jo
 const store = Effect.fnUntraced(function*(schema: Codec, value: unknown) {
   const state = Schema.Array(schema)
   const [live, restored] = [yield* machineOf(state, [], [value]), yield* machineOf(state, [])]
-  const agreed = live.abilities ?? []
+  // Without the seal, a value that fails a check is stored too.
+  const agreed = live.abilities?.filter((name) => !name.includes("sealed")) ?? []
   yield* live.agree?.(agreed) ?? Effect.void
   const payload = serviceOf(state).encodeCommand("Store", {})
   const [reply] = yield* live.apply([{ position: { term: 1, index: 1 }, payload }])

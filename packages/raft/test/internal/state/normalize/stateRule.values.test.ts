@@ -20,7 +20,7 @@ const Tagged = Schema.Union([Struct({ tag: Literal(1n) }), Struct({ tag: Literal
 const deep: unknown = JSON.parse(`${"[".repeat(1001)}${"]".repeat(1001)}`)
 
 /** Each version lacks the capabilities that match its pattern. */
-const versions = { legacy: /effect-raft/, previous: /exact-values/, current: /^-/ }
+const versions = { legacy: /effect-raft/, previous: /exact-values|sealed/, current: /^-|sealed/ }
 type Version = keyof typeof versions
 
 const enable = ({ abilities = [], agree }: Machine, version: Version) =>

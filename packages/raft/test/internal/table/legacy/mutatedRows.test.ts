@@ -3,10 +3,10 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Option, Record, Result, Schema } from "effect"
 import { CommandFailed } from "effect-raft/StateMachine"
 import * as Table from "effect-raft/Table"
-import { sharedRowsCapability } from "../../../src/internal/capabilities/serviceCapabilities.ts"
-import { hasConsumed } from "../../../src/internal/service/machine/backlogProgress.ts"
-import { declarationsOf, machineOf, start } from "../../fixtures/DeclaredStates.ts"
-import { assertChecksums } from "../../fixtures/rowChecksums.ts"
+import { sealedCapability, sharedRowsCapability } from "../../../../src/internal/capabilities/serviceCapabilities.ts"
+import { hasConsumed } from "../../../../src/internal/service/machine/backlogProgress.ts"
+import { declarationsOf, machineOf, start } from "../../../fixtures/DeclaredStates.ts"
+import { assertChecksums } from "../../../fixtures/rowChecksums.ts"
 
 class Row extends Schema.Class<Row>("Row")({
   isOpen: Schema.mutableKey(Schema.Boolean),
@@ -80,22 +80,19 @@ it("after random edits, insertions and expiries, the indexes equal rebuilt ones"
 })
 
 it.effect.each(Record.keys(declarations()))(
-  "with %s, the indexes follow each edit, and each handler gets one warning",
+  "with %s, the indexes follow each edit before the seal",
   Effect.fnUntraced(function*(name) {
-    const { update, updateOnDue, warnings } = yield* start(declarations()[name], filled())
+    const { update, updateOnDue } = yield* start(declarations()[name], filled(), sealedCapability)
     for (let id = 0; id < 4; id++) yield* update((rows) => set(set(rows, id, get(rows, id)), 70 + id, rowOf(70 + id)))
-    assert.deepStrictEqual(warnings, [])
     for (const [id, change] of changes.entries()) assert.isUndefined(yield* update((rows) => change(checked(rows), id)))
     for (const id of [50, 51]) updateOnDue(close(id))
     assert.isUndefined(yield* update(checked))
-    const subjects = warnings.map((warning) => warning.split(" mutated its state")[0])
-    assert.deepStrictEqual(subjects, ["test/Shop.Update", "the onDue function of test/Shop"])
   })
 )
 
 it.effect("an edit changes the state's hash to that of a restored member", () =>
   Effect.gen(function*() {
-    const machine = yield* machineOf(Rows, filled())
+    const machine = yield* machineOf(Rows, filled(), sealedCapability)
     yield* machine.run(close(1))
     const before = machine.hash()
     yield* machine.run(close(2))
@@ -137,7 +134,7 @@ it("an unchanged row returns the same table, an edited row a new one, and neithe
 
 it.effect("before rows are shared, removing an edited row still fails its command", () =>
   Effect.gen(function*() {
-    const { update } = yield* start(declarations()["a struct"], filled(), sharedRowsCapability)
+    const { update } = yield* start(declarations()["a struct"], filled(), sharedRowsCapability, sealedCapability)
     const reply = yield* update((rows) => {
       get(checked(rows), 1).at.setTime(500)
       return Table.remove(rows, 1)
