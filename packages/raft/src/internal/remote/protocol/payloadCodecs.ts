@@ -1,7 +1,6 @@
 /** JSON codecs for the payloads, replies and errors of a service, as exchanged with remote clients. */
 import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
-import * as LosslessCodec from "../../schema/codec/lossless/losslessCodec.ts"
 import * as NumericKeys from "../../schema/codec/lossless/numericKeys.ts"
 import * as StrictDecoder from "../../schema/codec/parsers/strictDecoder.ts"
 import type { Codec } from "../../schema/codec/parsers/uncheckedCodec.ts"
@@ -42,7 +41,7 @@ export const strict = <S extends Schema.Top>(success: S): S => {
 }
 
 const resultCodecOf = (success: Schema.Codec<unknown, unknown>): Codec => {
-  const codec = LosslessCodec.make(success)
+  const codec = PayloadEncoder.ofValue(success)
   if (!strictResults.has(success)) return codec
   const decode = StrictDecoder.decoder(success, codec.decode)
   return { ...codec, decode: NumericKeys.checkedDecoder(success.ast, { ...codec, decode }) }
@@ -63,7 +62,7 @@ export const of = ({ commands, prefix = "", queries }: Described, encodeResult?:
     prune: PayloadEncoder.prunerOf(payload),
     upgrade,
     success: forResult(success, resultCodecOf(success)),
-    error: error === undefined ? undefined : forResult(error, LosslessCodec.make(error))
+    error: error === undefined ? undefined : forResult(error, PayloadEncoder.ofValue(error))
   })
   const queryOf = (query: Callable): QueryOperation => {
     const operation = operationOf(query)

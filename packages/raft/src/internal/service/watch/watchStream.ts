@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Millis from "../../../shared/Millis.ts"
+import * as RefreshInterval from "../../../shared/RefreshInterval.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import type { QueryRequest } from "../definition/localQueries.ts"
 import { isSameResult } from "./sameResult.ts"
@@ -38,12 +39,19 @@ export const results = (
 ): Stream.Stream<unknown, RequestError> => {
   const request = { tag, payload, refresh }
   const maxAge = Millis.ofMaxAge(options.maxAge)
+  const refreshed = { ...request, refresh: refresh ?? RefreshInterval.byDefault }
   const nextResult = (
     last: WatchScheduler.VersionedResult
-  ): Effect.Effect<WatchScheduler.VersionedResult, RequestError> =>
-    maxAge === Number.POSITIVE_INFINITY && refresh === undefined
+  ): Effect.Effect<WatchScheduler.VersionedResult, RequestError> => {
+    // A query may first read the clock on a later state.
+    if (last.readsClock === true) return poll(node, refreshed, { ranAt: 0, ...last }, maxAge)
+    const next = maxAge === Number.POSITIVE_INFINITY && refresh === undefined
       ? node.watches.next(request, last)
       : poll(node, request, last, maxAge)
+    const isOnlyTimed = (now: WatchScheduler.VersionedResult) =>
+      now.readsClock === true && isSameResult(now.value, last.value)
+    return Effect.flatMapEager(next, (now) => isOnlyTimed(now) ? nextResult(now) : Effect.succeed(now))
+  }
   const start: WatchScheduler.VersionedResult | undefined = undefined
   return Stream.unfold<WatchScheduler.VersionedResult | undefined, unknown, RequestError, never>(
     start,
@@ -55,7 +63,7 @@ export const results = (
   )
 }
 
-/** Re-runs the query periodically and after each change, until its result differs. */
+/** Re-runs the query periodically and after each change, until its result differs or it starts to read the clock. */
 const poll = (
   node: Node,
   request: QueryRequest,
@@ -69,7 +77,7 @@ const poll = (
   return Effect.flatMap(
     Effect.andThen(Effect.timeoutOption(changed, Math.max(maxAge, minPollInterval)), rerun),
     (now) =>
-      isSameResult(now.value, last.value)
+      isSameResult(now.value, last.value) && now.readsClock === last.readsClock
         ? poll(node, request, { ...now, value: last.value }, maxAge)
         : Effect.succeed(now)
   )

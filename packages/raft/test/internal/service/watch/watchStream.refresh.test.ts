@@ -4,6 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Fiber, Layer, Schema, Stream } from "effect"
 import { Locks, Outbox, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
+import { vi } from "vitest"
 
 const Reminder = Schema.Struct({ id: Schema.String, at: Schema.Finite })
 
@@ -15,6 +16,7 @@ class Reminders extends Replicated.Service<Reminders>()("app/Reminders", {
   },
   queries: {
     Next: Replicated.query({ success: Schema.NullOr(Schema.String) }),
+    Overdue: Replicated.query({ success: Schema.Int }),
     Now: Replicated.query({ success: Schema.Finite }),
     Count: Replicated.query({ success: Schema.Int }),
     Size: Replicated.query({ success: Schema.Int })
@@ -40,6 +42,7 @@ const scenario = (
     Add: (all, { after, id }, _position, now) => [[...all, { id, at: now + after }], undefined],
     Remove: (all, { id }) => [all.filter((each) => each.id !== id), undefined],
     Next: (all, _payload, _position, now) => all.find(({ at }) => at <= now)?.id ?? null,
+    Overdue: (all) => all.filter(({ at }) => at <= Date.now()).length,
     Now: (_all, _payload, _position, now) => {
       runs.now++
       return now
@@ -84,6 +87,22 @@ const next = (options?: Replicated.WatchOptions) => Replicated.watch(Reminders, 
 const now = (options: Replicated.WatchOptions) => Replicated.watch(Reminders, "Now", {}, options)
 
 const places = ["the leader", "a follower", "a client"]
+
+it.effect.each(places.flatMap((place) => [[place, {}], [place, { maxAge: 60_000 }]] as const))(
+  "a watch follows a query that first reads the clock on a later state: %j",
+  ([place, options]) =>
+    scenario(place, function*() {
+      const clock = vi.spyOn(Date, "now").mockReturnValue(0)
+      yield* Effect.gen(function*() {
+        const results = yield* collect(Replicated.watch(Reminders, "Overdue", {}, options))
+        yield* Effect.all([Effect.sleep(1000), add("a", 0), Effect.sleep(15_000)])
+        assert.deepStrictEqual(results, [0])
+        clock.mockReturnValue(2e12)
+        yield* Effect.sleep(1100)
+        assert.deepStrictEqual(results, [0, 1])
+      }).pipe(Effect.ensuring(Effect.sync(() => clock.mockRestore())))
+    })
+)
 
 describe.each(places.flatMap((place) => [[place, eachSecond], [place, {}]] as const))(
   "a watch of a query that takes now on %s, with %j",

@@ -59,3 +59,14 @@ it.effect("no client sends a Map under Schema.Any", () =>
         Effect.provideService(Transport, { join: cluster.network.join })
       )
   ))
+
+it.effect("no remote client receives a Map under Schema.Any as an empty object", () =>
+  TestCluster.scenario(
+    Carts.toLayer(null, { Save: (state) => [state, undefined], Load: () => ({ cart: new Map([["tea", 2]]) }) }),
+    (cluster) =>
+      Effect.flip(Effect.sandbox(Carts.use((carts) => carts.Load({ data: 1 })))).pipe(
+        Effect.map((cause) => assert.include(Cause.pretty(cause), `would lose the Map in "cart"`)),
+        Effect.provide(Replicated.client([Carts], { members: [{ id: "n1", address: "n1" }] })),
+        Effect.provideService(Transport, { join: cluster.network.join })
+      )
+  ))
