@@ -19,7 +19,7 @@ const joined = (ranges: readonly [Range, ...Array<Range>]): Range => ({
   ),
   entries: (from, to) =>
     Stream.flatMap(
-      Stream.fromIterable(ranges.entries()),
+      Stream.fromArray([...ranges.entries()]),
       ([at, { entries, log }]) =>
         entries(Math.max(from, log.boundary.index + 1), Math.min(to, ranges[at + 1]?.log.boundary.index ?? to))
     )
