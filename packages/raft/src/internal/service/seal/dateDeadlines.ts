@@ -1,5 +1,6 @@
 /** Recognizes a deadline that is a date, in a service that uses cluster time. It would not pass for decades. */
 import { dateAt, type LoggedTime, maxClusterTime } from "../../clocks/calendar.ts"
+import { phrases } from "./mistakes.ts"
 
 const year = 365 * 86_400_000
 
@@ -7,7 +8,7 @@ const year = 365 * 86_400_000
 const earliest = 1.6e12
 
 /** January 2027, for a log that has no date, or that of a test. */
-const minToday = 1.8e12
+export const minToday = 1.8e12
 
 /** A test may have moved the cluster time to today. Numbers far beyond today stand for "never", as 100 years do. */
 export const isDate = (deadline: number, { date, now }: LoggedTime): boolean =>
@@ -15,4 +16,4 @@ export const isDate = (deadline: number, { date, now }: LoggedTime): boolean =>
   deadline <= Math.max(dateAt(date, now), minToday) + 10 * year
 
 export const describe = (deadline: number): string =>
-  `the date ${new Date(deadline).toISOString()}, but the service uses cluster time, which starts at 0`
+  `the date ${new Date(deadline).toISOString()}, ${phrases.DateDeadline}, which starts at 0`

@@ -1,6 +1,7 @@
 /** Explains the error that a handler gets when it changes a frozen state. */
 import { tryOr } from "../../primitives/resourceErrors.ts"
 import { refusal } from "../../schema/values/readOnly.ts"
+import { phrases } from "./mistakes.ts"
 
 /** The messages of V8, of JavaScriptCore and of SpiderMonkey. */
 const messages = [
@@ -9,14 +10,17 @@ const messages = [
   /^(?:can't define (?:array index )?property|"[^"]*" is read-only$|property .* is non-configurable)/
 ]
 
-const isFrozenWrite = ({ message }: Error): boolean =>
+const isRefusal = ({ message }: Error): boolean =>
   message.startsWith(refusal) || messages.some((each) => each.test(message))
+
+export const isFrozenWrite = (defect: unknown): boolean =>
+  tryOr(() => defect instanceof TypeError && isRefusal(defect), false)
 
 /** Returns any other defect unchanged. `label` names the handler. */
 export const explain = (label: string, defect: unknown): unknown =>
-  tryOr(() => defect instanceof TypeError && isFrozenWrite(defect), false)
+  isFrozenWrite(defect)
     ? new TypeError(
-      `${label} changes its state in place, but the state is frozen (${Object(defect).message}). Change a copy`,
+      `${label} ${phrases.ChangesInPlace}, but the state is frozen (${Object(defect).message}). Change a copy`,
       { cause: defect }
     )
     : defect
