@@ -1,13 +1,22 @@
 /** A cluster whose handlers edit rows in place and store invalid ones, from the last release without the seal. */
+import { Rehearsal } from "@effect-raft/node"
+import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { MemoryNetwork, Operator, Raft } from "effect-raft"
 import { join } from "node:path"
+import { temporaryDirectory } from "../fixtures/temporaryDirectory.ts"
 import { importProgram } from "../released/Release.ts"
 import { Ledger } from "./Ledger.ts"
+import * as LedgerData from "./LedgerData.ts"
 
 const released = await importProgram<{ Ledger: typeof Ledger }>("e80ff1f", join(import.meta.dirname, "Ledger.ts"))
+const data = await importProgram<typeof LedgerData>(
+  "e80ff1f",
+  join(import.meta.dirname, "LedgerData.ts"),
+  join(import.meta.dirname, "Ledger.ts")
+)
 const versions = { released: released.Ledger.layer, current: Ledger.layer }
 const ids = ["n1", "n2", "n3"]
 
@@ -56,3 +65,26 @@ it.effect.each([false, true])("it upgrades, rolls back and finalizes with the sa
     })
   ).pipe(Effect.provide(Logger.layer([])))
 })
+
+it.live("a rehearsal of its data lists the commands that will fail, and no problem", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    yield* Effect.promise(() => data.write(directory))
+    const { afterFinalize = [], problems } = yield* Rehearsal.run(Ledger.layer, Ledger.layer, { directory })
+    assert.deepStrictEqual(problems, [])
+    assert.deepStrictEqual(afterFinalize.map(({ count, handler, kind }) => [kind, handler, count]), [
+      ["InvalidState", "test/Ledger.Set", 1],
+      ["ChangesInPlace", "test/Ledger.AddInPlace", 2],
+      ["InvalidRows", undefined, 1]
+    ])
+  }))
+
+it.live("its recorded history replays without the seal", () =>
+  Effect.gen(function*() {
+    const old = yield* Effect.promise(data.record)
+    assert.deepStrictEqual(old.answers, [`"bob -50,ann 20"`])
+    const cases = StateMachineTest.cases({ ...LedgerData.subject, histories: { old } })
+      .filter(([title]) => title.endsWith("recorded by old"))
+    assert.lengthOf(cases, 2)
+    for (const [, check] of cases) yield* Effect.provide(check, Logger.layer([]))
+  }))

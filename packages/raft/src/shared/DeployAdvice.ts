@@ -122,6 +122,20 @@ export const alignStepAndHandlers = "Make the migration and the handlers compute
   "stored one through `row`. Otherwise migrate to a constant, which discards any stored values, raise the `version` " +
   "of each command that writes another value, and let its `previous` handler write the constant"
 
+/** For a new check of the state's schema that rejects what a deployed handler stores. */
+export const tightenInTwoDeploys = "The check also fails the logged calls in a replay, even those of a `previous` " +
+  "handler. First deploy, without the check, a new version of the handler that rejects such values, and correct the " +
+  "stored rows with a command. Tighten the check once every node has a snapshot after that"
+
+/** For a new check that only fails the calls from before the handlers and the rows were corrected. */
+export const tightenAfterSnapshot = "Correct any stored rows that fail the check, and run `effect-raft snapshot` for " +
+  "each node before you deploy it"
+
+/** For a handler whose logged calls differ between two replays of the same version. */
+export const snapshotBeforeRestart = "The handler is not deterministic, so each replay gives other results, even " +
+  "without an edit. Run `effect-raft snapshot` for each node before it restarts, and let a new `version` take the " +
+  "value in its payload"
+
 /** For a step that reads the clock or randomness. */
 export const makeStepPure = "Derive the value from the row, or set a constant and backfill the rows with a command"
 

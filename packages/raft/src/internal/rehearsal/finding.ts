@@ -43,6 +43,10 @@ export type Flaw =
       /** `isPrevious` says that the new release has a later version, and keeps this one for the rollout. */
       PayloadRejected: { readonly handler: Handler; readonly isPrevious: boolean }
       Edited: { readonly handler: Handler; readonly isPrevious: boolean }
+      /** The new state schema rejects what a handler of the deployed release stores. */
+      CheckTightened: { readonly handler: Handler }
+      /** The same, if the cause has been removed since: the handler has a later version, or has kept an invalid row. */
+      CheckTooEarly: { readonly handler: Handler }
       /** The new release declares a version that is in the log, although the deployed `handler` is older. */
       VersionReused: { readonly handler: Handler; readonly version: number }
       HashDiffers: Empty
@@ -93,9 +97,11 @@ export interface Migrated {
 
 export type Fact = Flaw | Omission | Compared | Migrated | NewSteps
 
-export type Finding<F extends Fact = Fact> = F & {
+export type Finding<F = Fact> = F & {
   /** The number of calls or rows. Default: 1. */
   readonly count?: number
+  /** The index of the entry. */
+  readonly at?: number | undefined
   /** Runs only for the first finding of a fact, and before the next entry is applied. */
   readonly example?: () => string
 }

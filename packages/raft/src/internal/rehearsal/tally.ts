@@ -1,19 +1,25 @@
 /** Counts the findings of equal facts, so that a long log needs no more memory than a short one. */
 import type { Fact, Finding } from "./finding.ts"
 
-export interface Counted<F extends Fact = Fact> {
+export interface Tagged {
+  readonly _tag: string
+}
+
+export interface Counted<F = Fact> {
   readonly fact: F
   readonly count: number
   /** The example of the first finding. */
   readonly example: string
+  /** The entry of the first finding, if that names one. */
+  readonly at?: number | undefined
 }
 
 /** The code bounds the facts of most tags, but a log can name any number of unknown commands. */
 const maxFactsPerTag = 500
 
-const keyOf = (fact: Fact): string => JSON.stringify({ ...fact, count: undefined })
+const keyOf = (fact: Tagged): string => JSON.stringify({ ...fact, count: undefined, at: undefined })
 
-export class Tally<F extends Fact = Fact> {
+export class Tally<F extends Tagged = Fact> {
   readonly #counted = new Map<string, Counted<F>>()
   readonly #factsPerTag = new Map<string, number>()
 
@@ -39,6 +45,6 @@ export class Tally<F extends Fact = Fact> {
     const facts = this.#factsPerTag.get(finding._tag) ?? 0
     if (facts === maxFactsPerTag) return undefined
     this.#factsPerTag.set(finding._tag, facts + 1)
-    return { fact: finding, count: 0, example: finding.example?.() ?? "" }
+    return { fact: finding, count: 0, example: finding.example?.() ?? "", at: finding.at }
   }
 }

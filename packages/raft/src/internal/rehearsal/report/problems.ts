@@ -27,6 +27,8 @@ const kinds: Readonly<Record<Flaw["_tag"], string>> = {
   KeysCollide: "KeysCollide",
   IndexThrows: "IndexThrows",
   InvalidRows: "InvalidRows",
+  CheckTightened: "CheckTightened",
+  CheckTooEarly: "CheckTooEarly",
   Duplicates: "Duplicates",
   StartDiffers: "StartDiffers",
   StepDisagrees: "MigrationDisagrees",
@@ -47,6 +49,8 @@ const isSymptom = (flaw: Flaw, cause: Flaw): boolean => {
       return ["ServiceRemoved", "NodeStops", "EntryChanged", "Unreadable", "IndexThrows"].includes(cause._tag)
     case "Unreadable":
       return isSameService && cause._tag === "EntryChanged"
+    case "CheckTooEarly":
+      return cause._tag === "CheckTightened" && cause.handler.name === flaw.handler.name
     case "HashDiffers":
       return isSameService && cause._tag !== "HashDiffers" && cause._tag !== "NewVersionThrows"
     default:
@@ -75,6 +79,10 @@ export const summaryOf = (flaw: Flaw): string => {
       return flaw.hasRows
         ? `stored rows of ${flaw.path} fail a check`
         : `the stored value of ${flaw.path} fails a check`
+    case "CheckTightened":
+      return `${flaw.handler.name} stores values that fail a new check of the state's schema`
+    case "CheckTooEarly":
+      return `logged calls of ${flaw.handler.name} fail a new check of the state's schema in a replay`
     case "Duplicates":
       return `the unique index ${flaw.index} of ${flaw.path} has duplicates`
     case "StartDiffers":
@@ -124,6 +132,10 @@ const adviceFor = (flaw: Flaw, facts: ReadonlyArray<Fact>): string => {
       return "Correct the index function, so that it accepts every stored row. It may return undefined to omit a row"
     case "InvalidRows":
       return "Relax the check until a command or a migration has corrected the data"
+    case "CheckTightened":
+      return Advice.tightenInTwoDeploys
+    case "CheckTooEarly":
+      return Advice.tightenAfterSnapshot
     case "Duplicates":
       return "Remove the duplicates with a command first, or return undefined for them from the index function"
     case "StartDiffers":

@@ -24,9 +24,9 @@ const fieldOf = memoize((type: AST) => {
 
 const wrap = (ast: AST, value: unknown) => value === undefined && SchemaAST.isOptional(ast) ? {} : { value }
 
-/** Throws if `to` cannot read what `from` stores. */
+/** Throws if `to` cannot read what `from` stores. An object is copied, because a handler may change it in place. */
 export const convert = (from: AST, to: AST, value: unknown): unknown =>
-  from === to ? value : Object(fieldOf(to).decode(fieldOf(from).encode(wrap(from, value)))).value
+  from === to && !isObject(value) ? value : Object(fieldOf(to).decode(fieldOf(from).encode(wrap(from, value)))).value
 
 /** The value of a field that a stored struct lacks. Throws if the field is required. */
 export const defaultOf = (ast: AST): unknown => Object(fieldOf(ast).decode({})).value
