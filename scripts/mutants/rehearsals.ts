@@ -1,4 +1,4 @@
-/** A rehearsal blames the edited handler only. */
+/** A rehearsal blames the edited handler only, and it and the test kits predict what the seal does. */
 import type { Row } from "./Mutant.ts"
 
 export const rehearsals: ReadonlyArray<Row> = [
@@ -41,5 +41,77 @@ export const rehearsals: ReadonlyArray<Row> = [
     replace: "hashOf(deployed) === hashOf(deployed)",
     removes: "confirms the rehearsed state with the members' hash",
     test: "packages/raft/test/shared/Rehearse.hashes.test.ts"
+  },
+  {
+    name: "forecast-freezes-nothing",
+    file: "raft/frozenCopy.ts",
+    find: "    this.#freezer.freeze(frozen, before)\n",
+    replace: "",
+    removes: "lists a change in place before `finalize`",
+    test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
+  },
+  {
+    name: "forecast-loses-refused-rows",
+    file: "raft/frozenCopy.ts",
+    find: "this.#keep(diff.corrected, frozen)",
+    replace: "this.#keep(expected, frozen)",
+    removes: "repeats each call on the state that it had",
+    test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
+  },
+  {
+    name: "forecast-trusts-a-stale-copy",
+    file: "raft/sealedService.ts",
+    find: "isReplayed && !isExact",
+    replace: "false",
+    removes: "blames no handler for an earlier change in place",
+    test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
+  },
+  {
+    name: "forecast-skips-rows-under-a-default",
+    file: "raft/invalidChanges.ts",
+    find: "check(service, before, after, true)",
+    replace: "check(service, before, after)",
+    removes: "lists the commands that an invalid stored row would fail",
+    test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
+  },
+  {
+    name: "rehearsal-reads-the-real-clock",
+    file: "raft/rehearsal/release.ts",
+    find: "  entryClock.isAlwaysOn = true\n",
+    replace: "",
+    removes: "does not report a handler that reads the clock",
+    test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
+  },
+  {
+    name: "rehearsal-misses-a-tightened-check",
+    file: "raft/tightenedChecks.ts",
+    find: "if (!next.isSealed) return undefined",
+    replace: "return undefined",
+    removes: "reports a check that is tightened in one deploy",
+    test: "packages/raft/test/shared/Rehearse.sealed.test.ts"
+  },
+  {
+    name: "rehearsal-unseals-a-new-on-due",
+    file: "raft/newVersions.ts",
+    find: "isSealed: () => isSealed",
+    replace: "isSealed: () => false",
+    removes: "checks the states of a new `onDue` at feature level 5",
+    test: "packages/raft/test/shared/Rehearse.sealed.test.ts"
+  },
+  {
+    name: "test-kits-have-no-date",
+    file: "raft/SealedHandlers.ts",
+    find: "  hosted.typed.readTimeFrom(log)\n",
+    replace: "",
+    removes: "gives a tested handler a plausible date",
+    test: "packages/testing/test/sealedHandlers.test.ts"
+  },
+  {
+    name: "release-test-passes-a-mistake",
+    file: "testing/editSearch.ts",
+    find: "if (checked.failure.failure._tag !== \"Mistaken\") return steps",
+    replace: "return steps",
+    removes: "fails a release whose handler the seal would fail",
+    test: "packages/testing/test/sealedHandlers.test.ts"
   }
 ]

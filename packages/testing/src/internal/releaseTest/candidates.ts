@@ -9,7 +9,7 @@ import type { Leaf, ValuePool } from "./valuePool.ts"
 import { EarlierPayloads } from "./values/earlierPayloads.ts"
 import { freshValues } from "./values/generatedDefaults.ts"
 import { blend } from "./values/jsonVariants.ts"
-import { withNearDates } from "./values/nearDates.ts"
+import { type Times, withNearDates } from "./values/nearDates.ts"
 import { pick } from "./values/randomChoice.ts"
 
 export interface Options {
@@ -45,14 +45,19 @@ export class Candidates {
   }
 
   /** Yields at least one payload for a command, and at most `trials` that differ in more than a generated default. */
-  *of(samples: ReadonlyArray<Step>, trials: number, isShared: boolean, now: number): Iterable<Step> {
+  *of(
+    samples: ReadonlyArray<Step>,
+    trials: number,
+    isShared: boolean,
+    timesOf: (name: string) => Times
+  ): Iterable<Step> {
     const { isAdmitted, random } = this.options
     const tried = new Set<string>()
     // Repeated payloads do not count as trials, but a command may have only a few different ones.
     for (let trial = 0; tried.size < trials && trial < 3 * trials; trial++) {
       const sample = pick(samples, random)
       if (sample === undefined) return
-      const json = this.vary(sample, trial, now)
+      const json = this.vary(sample, trial, timesOf(sample.name))
       const text = JSON.stringify(json)
       if (tried.has(text)) continue
       tried.add(text)
@@ -80,7 +85,7 @@ export class Candidates {
     if (refreshed !== step && !this.creating.has(step.name)) yield step
   }
 
-  private vary(sample: Step, trial: number, now: number): unknown {
+  private vary(sample: Step, trial: number, times: Times): unknown {
     const { json, name, writer } = sample
     const { isVaried, payloads, random } = this.options
     const schema = writer.version.payloads[name] ?? Schema.Never
@@ -95,7 +100,7 @@ export class Candidates {
     const chance = (share: number) => random.nextDoubleUnsafe() < share
     const base = chance(repeatedShare) ? this.earlier.get(name)?.choose() : undefined
     const blended = base === undefined ? filled : blend(base, filled, () => chance(changedShare))
-    const dated = writer.rewrite(sample, blended, (payload) => withNearDates(payload, now, random))?.json ?? filled
+    const dated = writer.rewrite(sample, blended, (payload) => withNearDates(payload, times, random))?.json ?? filled
     const isNewText = (leaf: Leaf) => typeof leaf.value === "string" && !this.pool.has(leaf)
     return variants.withSimilarValues(dated, (leaf) => isNewText(leaf) ? similarShare.newText : similarShare.stored)
   }

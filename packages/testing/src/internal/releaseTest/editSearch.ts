@@ -8,6 +8,7 @@
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { formatFailure, formatUnexplained } from "./failureReport.ts"
+import * as HandlerMistakes from "./handlerMistakes.ts"
 import type { Rejection } from "./newValues.ts"
 import type { Step } from "./randomCommands.ts"
 import { pairsOf, remediesFor } from "./remedies.ts"
@@ -16,7 +17,7 @@ import * as Upgrade from "./upgrade.ts"
 
 /** The handler that may have caused a failure. */
 const suspectOf = (failure: Upgrade.Failure): string | undefined => {
-  if (failure._tag === "Alike") return undefined
+  if (failure._tag === "Alike" || failure._tag === "Mistaken") return undefined
   return failure.command ?? (failure._tag === "Upgraded" && failure.steps > 0 ? Upgrade.onDue : undefined)
 }
 
@@ -56,20 +57,31 @@ export class EditSearch {
    * Repeats a sequence until it reveals no further edit, and returns its outcomes. Dies at a difference that no edit
    * explains. Each repetition takes one handler out of the comparison, which bounds their number.
    */
-  readonly compare = Effect.fnUntraced({ self: this }, function*(steps: ReadonlyArray<Step>) {
+  readonly compare = Effect.fnUntraced({ self: this }, function*(generated: ReadonlyArray<Step>) {
+    const steps = yield* this.admitted(generated)
     while (true) {
       const { versions } = this
       const compared = yield* Effect.result(Upgrade.compare(versions, steps))
       if (Result.isSuccess(compared)) return compared.success
       const whole = { steps, failure: compared.failure }
       // Only the first failure is printed.
-      const found = this.found.size === 0 ? yield* Shrink.make(versions, whole) : whole
+      const found = this.found.size === 0 ? yield* Shrink.make((some) => Upgrade.compare(versions, some), whole) : whole
       const suspect = suspectOf(found.failure)
       if (suspect === undefined || this.found.has(suspect)) {
         return yield* Effect.die(new Error(formatUnexplained(found, versions)))
       }
       this.found.set(suspect, found)
     }
+  })
+
+  /** Returns the commands that would enter the log. Dies at a mistake of a new handler. */
+  readonly admitted = Effect.fnUntraced({ self: this }, function*(steps: ReadonlyArray<Step>) {
+    const { original } = this
+    const checked = yield* Effect.result(HandlerMistakes.check(original, steps))
+    if (Result.isSuccess(checked)) return checked.success
+    if (checked.failure.failure._tag !== "Mistaken") return steps
+    const found = yield* Shrink.make((some) => HandlerMistakes.run(original, some), checked.failure)
+    return yield* Effect.die(new Error(formatFailure(found)))
   })
 
   reject(rejections: ReadonlyArray<Rejection>): void {

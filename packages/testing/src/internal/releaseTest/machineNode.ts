@@ -1,10 +1,12 @@
 /** A node without a log: a state machine with its own clock and random numbers. */
+import * as SealedHandlers from "effect-raft/shared/SealedHandlers"
 import { SnapshotCapabilities } from "effect-raft/shared/SnapshotCapabilities"
 import * as Text from "effect-raft/shared/Text"
 import { CommandUnsupported, SnapshotUnsupported, type StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import { date } from "../suites/fixedDate.ts"
 import * as NondeterministicPlatform from "../suites/nondeterministicPlatform.ts"
 import type { Step } from "./randomCommands.ts"
 
@@ -20,13 +22,13 @@ export interface Stuck {
 
 export class Node {
   private readonly machine: Machine
-  /** The seed of the node's random numbers and wall clock. */
+  /** The seed of the node's random numbers, and of the wall clock of a migration step. */
   private readonly seed: number
   /** The encoded state, until the state machine runs again. */
   private encoded: string | undefined
 
   constructor(machine: Machine, seed: number) {
-    this.machine = machine
+    this.machine = SealedHandlers.withDate(machine, date)
     this.seed = seed
   }
 
@@ -62,6 +64,18 @@ export class Node {
           ? Effect.fail({ _tag: "Stuck", steps, why: reply.detail, command: step?.name } as const)
           : Effect.succeed(reply)
     )
+  }
+
+  /** Returns why the node would refuse command number `steps`, if it would. */
+  refusalOf({ bytes: payload, index }: Step, steps: number): Effect.Effect<SealedHandlers.Found | undefined> {
+    const position = { term: 1, index: index ?? 1 + steps }
+    const trial = Effect.sync(() => SealedHandlers.tryCommand(this.machine, { payload, position }))
+    return NondeterministicPlatform.platform(this.seed + 10 * steps, trial)
+  }
+
+  /** The mistake of the last call of `due` or `onDue`, if any. */
+  get deadlineMistake(): SealedHandlers.Found | undefined {
+    return SealedHandlers.checkDeadlines(this.machine)
   }
 
   /** Runs a query after command number `steps`. Returns nothing if the handler throws. */

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Result from "effect/Result"
 import type { Step } from "./randomCommands.ts"
-import { compare, type Failure, type Versions } from "./upgrade.ts"
+import type { Failure } from "./upgrade.ts"
 import { simpler } from "./values/jsonVariants.ts"
 
 export interface Found {
@@ -46,14 +46,17 @@ function* simplerSteps(steps: ReadonlyArray<Step>): Iterable<ReadonlyArray<Step>
 }
 
 /** Removes everything from the commands that is not needed to reproduce the failure. */
-export const make = Effect.fnUntraced(function*(versions: Versions, first: Found) {
+export const make = Effect.fnUntraced(function*(
+  run: (steps: ReadonlyArray<Step>) => Effect.Effect<unknown, Failure>,
+  first: Found
+) {
   const upToFailure = ({ failure, steps }: Found): Found => ({ steps: steps.slice(0, failure.steps), failure })
   let found = upToFailure(first)
   let left = maxAttempts
   search: while (true) {
     for (const steps of simplerSteps(found.steps)) {
       if (--left < 0) return found
-      const compared = yield* Effect.result(compare(versions, steps))
+      const compared = yield* Effect.result(run(steps))
       if (Result.isSuccess(compared) || compared.failure._tag !== found.failure._tag) continue
       found = upToFailure({ steps, failure: compared.failure })
       continue search

@@ -45,6 +45,8 @@ export type Failure =
     readonly steps: number
     readonly states: readonly [always: string, other: string]
   }
+  /** The seal fails or refuses a handler of the new version. */
+  | { readonly _tag: "Mistaken"; readonly steps: number; readonly why: string }
   | Stuck
 
 /** What a command of a sequence did. */

@@ -1,6 +1,7 @@
-/** Moves a payload's dates close to the cluster time. A random date is millennia away, so it never passes. */
+/** Moves a payload's dates close to the present. A random date is millennia away, so it never passes. */
 import * as DateTime from "effect/DateTime"
 import type * as Random from "effect/Random"
+import { date } from "../../suites/fixedDate.ts"
 import { mapParts } from "./decodedValues.ts"
 
 /** A date lies between 10 seconds and about 115 days from now. Each order of magnitude is equally likely. */
@@ -14,9 +15,24 @@ const isTimeField = (field: string): boolean => timeWords.test(field.replace(/(?
 
 const isoDate = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d)?)?/
 
-export const withNearDates = (payload: unknown, now: number, random: Random.Random): unknown => {
+/** The share of the values that are near the date in a service in cluster time, whose handlers may read the clock. */
+const clockShare = 0.3
+
+/** The present as a date, and as the `now` of a command's handler. */
+export interface Times {
+  readonly date: number
+  readonly now: number
+}
+
+export const timesAt = (clusterTime: number, hasDates: boolean): Times => ({
+  date: date + clusterTime,
+  now: hasDates ? date + clusterTime : clusterTime
+})
+
+export const withNearDates = (payload: unknown, times: Times, random: Random.Random): unknown => {
   const chance = (share: number) => random.nextDoubleUnsafe() < share
   const near = (millis: number): number => {
+    const now = times.now !== times.date && chance(clockShare) ? times.date : times.now
     // A date that is already near comes from an earlier command, and may name a booked slot.
     if (millis > now + nearest && millis <= now + furthest && chance(0.5)) return millis
     const distance = nearest * (furthest / nearest) ** random.nextDoubleUnsafe()

@@ -1,8 +1,10 @@
 /** Runs commands while the cluster time advances, and calls `due` and `wake` as a node does. */
+import * as SealedHandlers from "effect-raft/shared/SealedHandlers"
 import type { StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import { finalReplies } from "../finalReplies.ts"
 import { startTimeOf } from "../fixedDate.ts"
+import { expectNoMistake } from "./mistakes.ts"
 import { canonicalJson } from "./observations.ts"
 
 type Machine = StateMachine["Service"]
@@ -37,6 +39,7 @@ export const applyEntry = Effect.fnUntraced(
     const agreed = capabilitiesOf(machine)
     const due = machine.due?.(agreed) ?? Number.POSITIVE_INFINITY
     if (due <= now) machine.wake?.(now, agreed, { term: 1, index: index - 0.5 })
+    expectNoMistake(index, SealedHandlers.checkDeadlines(machine))
     const commands = payload === undefined ? [] : [{ payload, position: { term: 1, index }, now }]
     const replies = (yield* finalReplies(machine, commands)).map(canonicalJson)
     const answers = yield* Effect.forEach(queries, (query) => machine.read(query, index, now))
