@@ -286,7 +286,7 @@ describe("a bug", () => {
         adds ? flaky.Add() : flaky.Total()
     }
 
-    const report = TestCluster.run(subject, { seed: 1, faults: 3 })
+    const report = TestCluster.run(subject, { seed: 1, faults: 3, config: { featureLevel: 4 } })
 
     assert.strictEqual(report.verdict, "not linearizable")
   })

@@ -123,7 +123,9 @@ it.effect("a scenario fails if its nodes diverge", () =>
       Add: (total) => [total + Math.random(), total],
       Total: (total) => total
     })
-    const asserts = TestCluster.scenario(nondeterministic, (cluster) => cluster.leader.run(add(1)))
+    const asserts = TestCluster.scenario(nondeterministic, (cluster) => cluster.leader.run(add(1)), {
+      config: { featureLevel: 4 }
+    })
     assert.match(String(yield* Effect.exit(asserts)), /n\d has an alarm: /)
   }))
 
