@@ -76,7 +76,7 @@ export const rehearsals: ReadonlyArray<Row> = [
   },
   {
     name: "rehearsal-reads-the-real-clock",
-    file: "raft/rehearsal/release.ts",
+    file: "packages/raft/src/internal/rehearsal/release.ts",
     find: "  entryClock.isAlwaysOn = true\n",
     replace: "",
     removes: "does not report a handler that reads the clock",
