@@ -136,9 +136,6 @@ export const snapshotBeforeRestart = "The handler is not deterministic, so each 
   "without an edit. Run `effect-raft snapshot` for each node before it restarts, and let a new `version` take the " +
   "value in its payload"
 
-/** For a step that reads the clock or randomness. */
-export const makeStepPure = "Derive the value from the row, or set a constant and backfill the rows with a command"
-
 /** For an optional field that one member lacks, while another stores it as `undefined`. */
 export const omitUndefined =
   "Members tell an absent key from `undefined`. Declare the field with `Schema.optionalKey`, " +

@@ -1,5 +1,4 @@
 /** Checks the lists of `migrations` themselves. The data may predate a deployed entry, or hide that it has moved. */
-import { codeOf, findImpureCall } from "../primitives/sourceText.ts"
 import type { HostedService } from "../service/definition/hostedService.ts"
 import { compareEntries, describeMigration, type EntryFinding } from "../state/migration/describedMigrations.ts"
 import { type PartialStep, partialSteps } from "../state/migration/partialSteps.ts"
@@ -28,13 +27,9 @@ export const run = (old: HostedService, next: HostedService): Findings => {
   const steps = entries.slice(deployed.length).flatMap((entry) =>
     stepsOf(entry)?.filter(({ _tag }) => _tag !== "rename").map(describe) ?? "Replicated.migrateFrom"
   )
-  const impure = entries.slice(deployed.length).flatMap((entry) => stepsOf(entry) ?? []).flatMap((step) => {
-    const call = "compute" in step ? findImpureCall(codeOf(step.compute)) : undefined
-    return call === undefined ? [] : [[describe(step), call] as const]
-  })
   return [
     ...compared.map((each) => ofEntry(service, each)),
     ...partialSteps(next, deployed.length).map((each) => ofPartial(service, each)),
-    { _tag: "NewSteps", service, steps, impure }
+    { _tag: "NewSteps", service, steps }
   ]
 }

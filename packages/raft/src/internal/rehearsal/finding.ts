@@ -83,8 +83,6 @@ export interface NewSteps {
   readonly _tag: "NewSteps"
   readonly service: string
   readonly steps: ReadonlyArray<string>
-  /** The steps among them whose source reads the clock or randomness, with that call. */
-  readonly impure: ReadonlyArray<readonly [step: string, call: string]>
 }
 
 /** What the new steps of a service have done to its last state. */

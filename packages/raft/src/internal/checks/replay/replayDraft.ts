@@ -40,7 +40,7 @@ export class Draft implements Step {
   }
 
   /** Starts a task. `stage` says what its result will mean. */
-  start(task: Task, stage: Pick<State, "comparing"> | Pick<State, "wait">): void {
+  start(task: Task, stage: Partial<Pick<State, "comparing" | "wait">> = {}): void {
     this.task = task
     this.set(stage)
   }

@@ -15,7 +15,9 @@ export interface BaselineFacts {
   /** Whether `acceptReplay` covers the baseline. */
   readonly isAccepted: boolean
   readonly isConfirmed: boolean
-  /** Whether the handlers' source or the `version` attribute has changed since the baseline. */
+  /**
+   * Whether the handlers' source or the `version` attribute has changed since the baseline, or a receipt shows an edit.
+   */
   readonly isEdited: boolean
 }
 

@@ -102,13 +102,6 @@ export const summaryOf = (flaw: Flaw): string => {
   }
 }
 
-const disagreementAdvice = (flaw: Extract<Flaw, { _tag: "StepDisagrees" }>, facts: ReadonlyArray<Fact>): string => {
-  const impure = facts.flatMap((each) => each._tag === "NewSteps" && each.service === flaw.service ? each.impure : [])
-  const [, call] = impure.find(([step]) => flaw.step.includes(step)) ?? []
-  if (call !== undefined) return `The step calls ${call}, so each member gets another result. ${Advice.makeStepPure}`
-  return flaw.storesUndefined ? Advice.omitUndefined : Advice.alignStepAndHandlers
-}
-
 const adviceFor = (flaw: Flaw, facts: ReadonlyArray<Fact>): string => {
   switch (flaw._tag) {
     case "ServiceRemoved":
@@ -141,7 +134,7 @@ const adviceFor = (flaw: Flaw, facts: ReadonlyArray<Fact>): string => {
     case "StartDiffers":
       return Advice.restoreInitialState
     case "StepDisagrees":
-      return disagreementAdvice(flaw, facts)
+      return flaw.storesUndefined ? Advice.omitUndefined : Advice.alignStepAndHandlers
     case "VersionReused":
     case "PayloadRejected":
     case "Edited":

@@ -13,9 +13,21 @@ import { wrappedIn } from "../../schema/values/wrappedValues.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
 import { keyMapOf } from "../normalize/collectionDiff.ts"
 
-const declaredFieldsOf = (value: object, declared: object): object => {
+const declaredNames = new WeakMap<object, ReadonlyArray<string> | null>()
+
+/** Returns the names of the declared fields, if this is the prototype of a `Schema.Class`. */
+export const fieldNamesOf = (prototype: object): ReadonlyArray<string> | null => {
+  const known = declaredNames.get(prototype)
+  if (known !== undefined) return known
+  const type: unknown = prototype.constructor
+  const names = Schema.isSchema(type) && "fields" in type ? Object.keys(Object(type.fields)) : null
+  declaredNames.set(prototype, names)
+  return names
+}
+
+const declaredFieldsOf = (value: object, names: ReadonlyArray<string>): object => {
   const fields: Record<string, unknown> = {}
-  for (const name in declared) if (Object.hasOwn(value, name)) fields[name] = Object(value)[name]
+  for (const name of names) if (Object.hasOwn(value, name)) fields[name] = Object(value)[name]
   return fields
 }
 
@@ -33,7 +45,7 @@ const ofContainer = (value: object): unknown => {
   if (value instanceof Set) return new Map(value.entries())
   if (value instanceof Uint8Array) return `${value.length} ${crc32(value)}`
   if (value instanceof Error) return [value.name, value.message, { ...value, stack: undefined }]
-  if (Duration.isDuration(value)) return Duration.format(value)
+  if (Duration.isDuration(value)) return Duration.toMillis(value)
   if (BigDecimal.isBigDecimal(value)) return BigDecimal.format(value)
   const wrapped = wrappedIn(value)
   return wrapped === undefined ? textOf(value) : [...wrapped]
@@ -44,10 +56,9 @@ export const contentOf = (value: object): unknown => {
   if (prototype === Object.prototype || Array.isArray(value) || value instanceof SortedMap) return value
   if (prototype === null) return { ...value }
   if (value instanceof Date) return value.getTime()
-  if (DateTime.isDateTime(value)) {
-    const millis = DateTime.toEpochMillis(value)
-    return DateTime.isZoned(value) ? [millis, DateTime.zoneToString(value.zone)] : millis
-  }
-  const type: unknown = prototype.constructor
-  return Schema.isSchema(type) && "fields" in type ? declaredFieldsOf(value, Object(type.fields)) : ofContainer(value)
+  const names = fieldNamesOf(prototype)
+  if (names !== null) return declaredFieldsOf(value, names)
+  if (!DateTime.isDateTime(value)) return ofContainer(value)
+  const millis = DateTime.toEpochMillis(value)
+  return DateTime.isZoned(value) ? [millis, DateTime.zoneToString(value.zone)] : millis
 }

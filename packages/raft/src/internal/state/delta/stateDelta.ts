@@ -7,86 +7,56 @@
  */
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
+import { mix, mixText } from "../../primitives/mix.ts"
 import { isObject } from "../../schema/ast/shape.ts"
-import { finder } from "../../sortedMap/arrayDiff.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { empty, SortedMap } from "../../sortedMap/sortedMap.ts"
 import { newLeaves } from "../normalize/collectionDiff.ts"
-import { contentOf } from "./deltaContent.ts"
-import { mix, mixNumber, mixText } from "./mix.ts"
+import { ofArrays } from "./arrayDelta.ts"
+import { contentOf, fieldNamesOf } from "./deltaContent.ts"
+import { absent, ofPrimitive, ofPrimitives } from "./primitiveDelta.ts"
 
 /** Stored checksums are compared only within one version, so raise it whenever any result changes. */
 export const version = 1
 
-/** Stands for a value that does not exist. Its checksum is 0. */
-export const absent = Symbol.for("effect-raft/absent")
-
 type Fields = Readonly<Record<string, unknown>>
-type Elements = ReadonlyArray<unknown>
 type Sorted = SortedMap<Key, unknown>
 type Hashed = HashMap.HashMap<unknown, unknown>
 type Native = ReadonlyMap<unknown, unknown>
 
-const ofPrimitive = (value: unknown, path: number): number => {
-  if (typeof value === "number") return mixNumber(path, value)
-  if (typeof value === "string") return mixText(path, value)
-  return value === absent ? 0 : mixText(mixText(path, typeof value), typeof value === "function" ? "" : String(value))
-}
+const fieldOf = (fields: Fields, name: string): unknown => Object.hasOwn(fields, name) ? fields[name] : absent
 
 const ofFields = (before: Fields, after: Fields, path: number): number => {
+  const oldNames = Object.keys(before)
   let sum = 0
   let shared = 0
   for (const name of Object.keys(after)) {
-    const old = Object.hasOwn(before, name) ? before[name] : absent
+    const old = oldNames[shared] === name ? before[name] : fieldOf(before, name)
     if (old !== absent) shared++
-    if (!Object.is(old, after[name])) sum = sum + delta(old, after[name], mixText(path, name)) | 0
+    const value = after[name]
+    if (!Object.is(old, value)) sum = sum + delta(old, value, mixText(path, name)) | 0
   }
-  const names = Object.keys(before)
-  if (shared === names.length) return sum
-  for (const name of names) {
+  if (shared === oldNames.length) return sum
+  for (const name of oldNames) {
     if (!Object.hasOwn(after, name)) sum = sum + delta(before[name], absent, mixText(path, name)) | 0
   }
   return sum
 }
 
-/** Removing one element moves all later ones, so a long array keeps the checksums of its elements. */
-const elementSums = new WeakMap<Elements, Int32Array>()
-
-const minCachedLength = 32
-
-/** Derives each checksum from that of the same element in `before`, or of the element that it replaces. */
-const sumsOf = (after: Elements, before: Elements, known: Int32Array): Int32Array => {
-  const sums = new Int32Array(after.length)
-  const indexOf = finder(before)
-  for (let index = 0, old = 0; index < after.length; index++, old++) {
-    const element = after[index]
-    const found = Object.is(before[old], element) || !isObject(element) ? old : indexOf(element, old)
-    if (found >= 0) old = found
-    sums[index] = (known[old] ?? 0) + delta(old < before.length ? before[old] : absent, element)
-  }
-  elementSums.set(after, sums)
-  return sums
-}
-
-/** An element's checksum is weighted by its position. */
-const ofArrays = (before: Elements, after: Elements, path: number): number => {
-  const isLong = Math.min(before.length, after.length) >= minCachedLength
-  const known = isLong ? elementSums.get(before) ?? sumsOf(before, [], new Int32Array()) : undefined
-  const sums = known && sumsOf(after, before, known)
+/** Compares two instances of one class without copying their fields. */
+const ofInstances = (before: Fields, after: Fields, names: ReadonlyArray<string>, path: number): number => {
   let sum = 0
-  for (let index = Math.max(before.length, after.length) - 1; index >= 0; index--) {
-    const change = known === undefined || sums === undefined
-      ? delta(index < before.length ? before[index] : absent, index < after.length ? after[index] : absent)
-      : (sums[index] ?? 0) - (known[index] ?? 0) | 0
-    if (change !== 0) sum = sum + Math.imul(change, mix(path, index) | 1) | 0
+  for (const name of names) {
+    const old = fieldOf(before, name)
+    const value = fieldOf(after, name)
+    if (!Object.is(old, value)) sum = sum + delta(old, value, mixText(path, name)) | 0
   }
   return sum
 }
 
-/** The keys 0 and -0 are the same key. */
 const ofEntry = (key: unknown, before: unknown, after: unknown, path: number): number =>
-  Object.is(before, after) ? 0 : delta(before, after, mix(path, delta(absent, key === 0 ? 0 : key)))
+  Object.is(before, after) ? 0 : delta(before, after, mix(path, delta(absent, key)))
 
 const ofSorted = (before: Sorted, after: Sorted, path: number): number => {
   let sum = 0
@@ -132,7 +102,7 @@ const isFields = (content: unknown): content is Fields =>
 /** Returns undefined unless both contents are of the same kind. */
 const ofSameKind = (before: unknown, after: unknown, path: number): number | undefined => {
   if (isFields(after)) return isFields(before) ? ofFields(before, after, path) : undefined
-  if (Array.isArray(after)) return Array.isArray(before) ? ofArrays(before, after, path) : undefined
+  if (Array.isArray(after)) return Array.isArray(before) ? ofArrays(before, after, path, delta) : undefined
   if (after instanceof SortedMap) return before instanceof SortedMap ? ofSorted(before, after, path) : undefined
   if (after instanceof Map) return before instanceof Map ? ofNative(before, after, path) : undefined
   return !isFields(before) && HashMap.isHashMap(before) && HashMap.isHashMap(after)
@@ -144,17 +114,31 @@ const ofSameKind = (before: unknown, after: unknown, path: number): number | und
 const ofWhole = (content: unknown, path: number): number => {
   if (!isObject(content)) return ofPrimitive(content, path)
   if (isFields(content)) return mix(path, -1) + ofFields({}, content, path)
-  if (Array.isArray(content)) return mix(path, -2) + ofArrays([], content, path)
+  if (Array.isArray(content)) return mix(path, -2) + ofArrays([], content, path, delta)
   if (content instanceof SortedMap) return mix(path, -3) + ofSorted(empty(), content, path)
   if (content instanceof Map) return mix(path, -4) + ofNative(new Map(), content, path)
   return HashMap.isHashMap(content) ? mix(path, -5) + ofHashed(HashMap.empty(), content, path) : 0
 }
 
+/** The common case: a struct or a row has replaced another. Returns undefined for any other pair. */
+const ofSameStruct = (before: object, after: object, path: number): number | undefined => {
+  const prototype = Reflect.getPrototypeOf(after)
+  if (prototype === null || prototype !== Reflect.getPrototypeOf(before)) return undefined
+  if (prototype === Object.prototype) return ofFields(Object(before), Object(after), path)
+  const names = fieldNamesOf(prototype)
+  return names === null ? undefined : ofInstances(Object(before), Object(after), names, path)
+}
+
+const ofContents = (old: unknown, content: unknown, path: number): number =>
+  (isObject(old) && isObject(content) ? ofSameKind(old, content, path) : undefined) ??
+    ofWhole(content, path) - ofWhole(old, path) | 0
+
 /** Returns 0 if the values have the same content, and otherwise almost certainly another 32-bit number. */
 export const delta = (before: unknown, after: unknown, path = 1): number => {
   if (Object.is(before, after)) return 0
-  const old = isObject(before) ? contentOf(before) : before
-  const content = isObject(after) ? contentOf(after) : after
-  const shared = isObject(old) && isObject(content) ? ofSameKind(old, content, path) : undefined
-  return shared ?? ofWhole(content, path) - ofWhole(old, path) | 0
+  if (!isObject(before)) {
+    return isObject(after) ? ofContents(before, contentOf(after), path) : ofPrimitives(before, after, path)
+  }
+  if (!isObject(after)) return ofContents(contentOf(before), after, path)
+  return ofSameStruct(before, after, path) ?? ofContents(contentOf(before), contentOf(after), path)
 }

@@ -100,6 +100,7 @@ describe("a sole member", () => {
       n1.host.canSave = false
       yield* Effect.all([n1.charge, settle, n1.kill])
       n1.host.canSave = true
+      n1.host.disk.scratch?.clear()
     })
 
   test("stops if an edit changes the commands after the checkpoint, and the remedy works", function*(n1) {
@@ -134,13 +135,13 @@ describe("a sole member", () => {
     yield* n1.snapshot
     const { alarms } = n1.host.disk
     yield* Effect.all([n1.charge, n1.kill])
-    n1.host.disk.alarms = alarms
+    Object.assign(n1.host.disk, { alarms, scratch: undefined })
     yield* n1.start(minified)
     assert.strictEqual(yield* n1.total, 200)
     assert.match(yield* n1.alarm, /app\/Billing.Charge has changed, and no earlier hash/)
   })
 
-  /** The checkpoint has a total of 100, and nothing covers the second charge. */
+  /** The checkpoint has a total of 100, and only a receipt covers the second charge. */
   const killWithoutHash = (n1: Node) =>
     Effect.gen(function*() {
       const { alarms } = n1.host.disk
@@ -152,7 +153,7 @@ describe("a sole member", () => {
     yield* killWithoutHash(n1)
     for (let attempt = 0; attempt < 2; attempt++) {
       yield* Effect.all([n1.deploy(taxed), settle])
-      assert.match(String(yield* n1.total), /edit of app\/Billing.Charge changes .* killed before.*stop it cleanly/)
+      assert.match(String(yield* n1.total), /app\/Billing.Charge in entry 4 gives another result.*stop it cleanly/)
     }
     yield* Effect.all([n1.deploy(original), n1.total, n1.deploy(taxed)])
     assert.deepStrictEqual([yield* n1.total, yield* n1.alarm], [200, ""])
@@ -169,13 +170,13 @@ describe("a sole member", () => {
     const edited = Refunds.toLayer(0, { Charge: (sum) => [sum + 120, 120], Refund, Total })
     for (let attempt = 0; attempt < 2; attempt++) {
       yield* Effect.all([n1.deploy(edited), settle])
-      assert.match(String(yield* n1.total), /edit of app\/Billing.Charge changes/)
+      assert.match(String(yield* n1.total), /app\/Billing.Charge in entry \d+ gives another result/)
     }
   })
 
   test("stops if an edit with a new schema meets an unsaved command", function*(n1) {
     yield* Effect.all([n1.deploy(minified), n1.charge, settle, killWithoutHash(n1), n1.start(boxed(20))])
-    assert.match(String(yield* n1.total), /edit of app\/Billing.Charge changes .* killed before/)
+    assert.match(String(yield* n1.total), /app\/Billing.Charge in entry \d+ gives another result/)
   })
 
   test("accepts only the unsaved command, even if acceptReplay stays set", function*(n1) {
@@ -188,18 +189,16 @@ describe("a sole member", () => {
     }
   })
 
-  test("raises an alarm if an edit that keeps the saved results meets an unsaved command", function*(n1) {
-    const discounted = Billing.toLayer(0, { Charge: (sum, { amount }) => [sum + amount - sum / 10, amount], Total })
-    yield* Effect.all([killWithoutHash(n1), n1.start(discounted)])
-    assert.strictEqual(yield* n1.total, 190)
-    assert.match(yield* n1.alarm, /app\/Billing.Charge has changed, and no earlier hash/)
-  })
-
-  test("raises an alarm if an edited constant meets an unsaved command", function*(n1) {
-    yield* Effect.all([killWithoutHash(n1), n1.start(withFee(() => 5))])
-    assert.strictEqual(yield* n1.total, 205)
-    assert.match(yield* n1.alarm, /app\/Billing.Charge has changed, and no earlier hash/)
-  })
+  const discounted = Billing.toLayer(0, { Charge: (sum, { amount }) => [sum + amount - sum / 10, amount], Total })
+  for (const [edit, release, total] of [["handler", discounted, 190], ["constant", withFee(() => 5), 205]] as const) {
+    test(`raises an alarm if an edited ${edit} meets a command without a receipt`, function*(n1) {
+      yield* killWithoutHash(n1)
+      n1.host.disk.scratch?.clear()
+      yield* n1.start(release)
+      assert.strictEqual(yield* n1.total, total)
+      assert.match(yield* n1.alarm, /app\/Billing.Charge has changed, and no earlier hash/)
+    })
+  }
 
   test("continues past commands that only the checkpoint covers, up to a later hash", function*(n1) {
     yield* Effect.all([n1.deploy(withRefund), n1.refund, settle, killWithTail(n1), n1.start(original)])
@@ -209,7 +208,7 @@ describe("a sole member", () => {
   test("keeps the previous checkpoint if it is killed before it has recorded the next", function*(n1) {
     const { alarms } = n1.host.disk
     yield* Effect.all([n1.charge, settle, n1.kill])
-    n1.host.disk.alarms = alarms
+    Object.assign(n1.host.disk, { alarms, scratch: undefined })
     yield* n1.start(withFee(() => 5))
     assert.strictEqual(yield* n1.total, 205)
   })
@@ -477,6 +476,7 @@ describe("a stale baseline", () => {
     on({ nodes: 1 })(`is dropped with its checkpoint if ${cause}`, function*(n1) {
       yield* n1.stop
       editRecord(n1, from, to)
+      n1.host.disk.scratch?.clear()
       yield* n1.start(taxed)
       assert.deepStrictEqual([yield* n1.total, n1.host.disk.files?.size], [120, 0])
     })
