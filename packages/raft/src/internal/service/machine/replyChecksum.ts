@@ -7,6 +7,7 @@ import type * as SchemaAST from "effect/SchemaAST"
 import { mix, mixNumber, mixText } from "../../primitives/mix.ts"
 import { idOf } from "../../schema/ast/schemaAst.ts"
 import { isObject, shapeOf } from "../../schema/ast/shape.ts"
+import { absent, ofPrimitive } from "../../state/delta/primitiveDelta.ts"
 import { delta } from "../../state/delta/stateDelta.ts"
 
 /** The sample has this many elements of an array, and characters of a string. */
@@ -52,7 +53,7 @@ export class ReplyChecksum {
       const members = shape.members.map((member) => this.#visitorOf(member, depth))
       return (value, path) => (members[shape.indexOf(value)] ?? this.#ofPrimitive)(value, path)
     }
-    return scalarTypes.test(String(idOf(ast))) ? (value, path) => delta(undefined, value, path) : this.#ofPrimitive
+    return scalarTypes.test(String(idOf(ast))) ? (value, path) => delta(absent, value, path) : this.#ofPrimitive
   }
 
   #ofStruct(signatures: ReadonlyArray<SchemaAST.PropertySignature>, depth: number): Visit {
@@ -85,7 +86,7 @@ export class ReplyChecksum {
 
   readonly #ofPrimitive: Visit = (value, path) => {
     if (isObject(value)) return this.#omit()
-    if (typeof value !== "string" || value.length <= maxCharacters) return delta(undefined, value, path)
+    if (typeof value !== "string" || value.length <= maxCharacters) return ofPrimitive(value, path)
     this.#omit()
     return mixNumber(mixText(path, value.slice(0, maxCharacters)), value.length)
   }

@@ -42,8 +42,9 @@ export class ResultReporter {
   readonly #timedSlots: ReadonlyArray<Slot>
   readonly #timedIds: ReadonlyArray<string>
   #ofDue: Producer | undefined
-  /** The command whose handler is running, and the state that it has received. */
-  #running: Command | undefined
+  /** The latest command. While its handler runs, `before` is the state that it has received. */
+  #latest: Command | undefined
+  #isRunning = false
   #before: unknown
   /** The states of `timedSlots` before the calls of `onDue` in the current entry, if there are any. */
   #beforeWake: ReadonlyArray<readonly [Slot, unknown]> | undefined
@@ -56,15 +57,17 @@ export class ResultReporter {
 
   beforeCommand(route: Route): void {
     if (this.#trace.listener === undefined || !route.isChecked) return
-    this.#running = this.#commands.get(route) ?? this.#describe(route)
+    if (this.#latest?.route !== route) this.#latest = this.#commands.get(route) ?? this.#describe(route)
+    this.#isRunning = true
     this.#before = route.slot.state
   }
 
   afterCommand(commands: PackedCommands, offset: number, reply: unknown, rule: Rule): void {
-    if (this.#running === undefined) return
-    const { producer, replies, route: { slot }, services } = this.#running
+    if (!this.#isRunning || this.#latest === undefined) return
+    const { producer, replies, route: { slot }, services } = this.#latest
     const change = changeOf(this.#before, slot.state, rule)
-    this.#running = this.#before = undefined
+    this.#isRunning = false
+    this.#before = undefined
     const hasFailed = change === 0 && isWithoutEffect(reply)
     const checksum = hasFailed ? undefined : checksumOf(reply, replies)
     this.#trace.listener?.onCommand(commands.indexOf(offset), commands.termOf(offset), commands.nowOf(offset), {

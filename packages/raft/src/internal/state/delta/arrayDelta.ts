@@ -1,6 +1,8 @@
 /**
- * The `delta` of two arrays. The checksum of each element is weighted by its position. Removing one element moves all
- * later ones, so a long array that has shifted keeps the checksums of its elements.
+ * The `delta` of two arrays. The checksum of an array is a polynomial whose coefficients are those of its elements.
+ * Removing one element moves all later ones, so a long array that has shifted keeps the checksums of its elements.
+ *
+ * The loops run on copies, because V8 copies a frozen array many times faster than it reads the elements.
  */
 import { mix } from "../../primitives/mix.ts"
 import { finder } from "../../sortedMap/arrayDiff.ts"
@@ -13,8 +15,11 @@ interface Sums {
   readonly path: number
   /** A handler may have changed the elements in place before they were frozen. */
   readonly isFrozen: boolean
+  readonly elements: Elements
   readonly ofElements: ReadonlyArray<number>
   readonly total: number
+  /** The array from which these checksums derive, until it is forgotten. */
+  source: Elements | undefined
 }
 
 const elementSums = new WeakMap<Elements, Sums>()
@@ -22,63 +27,94 @@ const elementSums = new WeakMap<Elements, Sums>()
 /** An array has shifted if more positions than this hold another element. */
 const maxReplaced = 8
 
-const weighted = (sum: number, index: number, path: number): number => Math.imul(sum, mix(path, index) | 1)
+/** The powers of a number that is 5 modulo 8 repeat as late as possible. */
+const baseOf = (path: number): number => path << 3 | 5
 
-/** Returns undefined if the array has shifted. */
-const byPosition = (before: Elements, after: Elements, path: number, delta: Delta): number | undefined => {
-  const common = Math.min(before.length, after.length)
-  let replaced = 0
+const polynomial = (coefficients: ReadonlyArray<number>, base: number): number => {
   let sum = 0
-  for (let index = 0; index < common; index++) {
-    if (Object.is(before[index], after[index])) continue
-    if (++replaced > maxReplaced) return undefined
-    sum = sum + weighted(delta(before[index], after[index], path), index, path) | 0
-  }
-  for (let index = common; index < before.length; index++) {
-    sum = sum - weighted(delta(absent, before[index], path), index, path) | 0
-  }
-  for (let index = common; index < after.length; index++) {
-    sum = sum + weighted(delta(absent, after[index], path), index, path) | 0
+  for (let index = coefficients.length - 1; index >= 0; index--) {
+    sum = Math.imul(sum, base) + (coefficients[index] ?? 0) | 0
   }
   return sum
 }
 
-/** Derives each checksum from that of the same element in `before`, or of the element that it replaces. */
-const sumsOf = (after: Elements, before: Elements, known: ReadonlyArray<number>, path: number, delta: Delta): Sums => {
-  const ofElements = Array<number>(after.length)
-  const indexOf = finder(before)
-  let total = 0
-  for (let index = 0, old = 0; index < after.length; index++, old++) {
-    const element = after[index]
-    const isNew = old >= before.length
-    let sum: number
-    if (!isNew && Object.is(before[old], element)) sum = known[old] ?? 0
-    else {
-      // Hashing a number is faster than searching for it.
-      const found = typeof element === "number" || before.length === 0 ? -1 : indexOf(element, old)
-      if (found >= 0) sum = known[old = found] ?? 0
-      else sum = isNew ? delta(absent, element, path) : (known[old] ?? 0) + delta(before[old], element, path) | 0
-    }
-    ofElements[index] = sum
-    total = total + weighted(sum, index, path) | 0
+/** Returns undefined if the array has shifted. */
+const byPosition = (before: Elements, after: Elements, path: number, delta: Delta): number | undefined => {
+  const base = baseOf(path)
+  const common = Math.min(before.length, after.length)
+  let sum = 0
+  for (let index = before.length - 1; index >= common; index--) {
+    sum = Math.imul(sum, base) + delta(before[index], absent, path) | 0
   }
-  const sums = { path, isFrozen: Object.isFrozen(after), ofElements, total }
-  elementSums.set(after, sums)
+  for (let index = after.length - 1; index >= common; index--) {
+    sum = Math.imul(sum, base) + delta(absent, after[index], path) | 0
+  }
+  for (let index = common - 1, replaced = 0; index >= 0; index--) {
+    sum = Math.imul(sum, base)
+    if (before[index] === after[index]) continue
+    if (++replaced > maxReplaced) return undefined
+    sum = sum + delta(before[index], after[index], path) | 0
+  }
+  return sum
+}
+
+type Previous = Pick<Sums, "elements" | "ofElements">
+
+const nothing: Previous = { elements: [], ofElements: [] }
+
+/** Copies the checksums while the elements from `index` on are those from `old` on. Returns their number. */
+const copyRun = (previous: Previous, old: number, elements: Elements, index: number, sums: Array<number>): number => {
+  const { elements: before, ofElements: known } = previous
+  const max = Math.min(before.length - old, elements.length - index)
+  let count = 0
+  for (; count < max && Object.is(before[old + count], elements[index + count]); count++) {
+    sums[index + count] = known[old + count] ?? 0
+  }
+  return count
+}
+
+/** Derives each checksum from that of the same element in the previous array, or of the element that it replaces. */
+const sumsOf = (array: Elements, previous: Previous, path: number, delta: Delta): Sums => {
+  const { elements: before, ofElements: known } = previous
+  const elements = [...array]
+  const ofElements = Array<number>(elements.length)
+  const indexOf = finder(before)
+  for (let index = 0, old = 0;; index++, old++) {
+    const shared = copyRun(previous, old, elements, index, ofElements)
+    index += shared
+    old += shared
+    if (index === elements.length) break
+    const element = elements[index]
+    const isPastEnd = old >= before.length
+    // Hashing a few appended elements is faster than a search.
+    const isAppended = isPastEnd && (before.length === 0 || elements.length - index <= maxReplaced)
+    const found = isAppended ? -1 : indexOf(element, old)
+    if (found >= 0) ofElements[index] = known[old = found] ?? 0
+    else ofElements[index] = (known[old] ?? 0) + delta(isPastEnd ? absent : before[old], element, path) | 0
+  }
+  const total = polynomial(ofElements, baseOf(path))
+  const sums = { path, isFrozen: Object.isFrozen(array), elements, ofElements, total, source: undefined }
+  elementSums.set(array, sums)
   return sums
 }
 
 const knownSums = (array: Elements, path: number): Sums | undefined => {
   const sums = array.length > maxReplaced ? elementSums.get(array) : undefined
-  const isCurrent = sums?.path === path && sums.ofElements.length === array.length
+  const isCurrent = sums?.path === path && sums.elements.length === array.length
   return isCurrent && sums.isFrozen === Object.isFrozen(array) ? sums : undefined
 }
 
 export const ofArrays = (before: Elements, after: Elements, outerPath: number, delta: Delta): number => {
-  // Each level of nested arrays needs weights of its own. Otherwise a matrix would equal its transpose.
+  // Each level of nested arrays needs a base of its own. Otherwise a matrix would equal its transpose.
   const path = mix(outerPath, -6)
   const cached = knownSums(before, path)
-  const sum = cached === undefined ? byPosition(before, after, path, delta) : undefined
+  const sum = cached === undefined ? byPosition([...before], [...after], path, delta) : undefined
   if (sum !== undefined) return sum
-  const { ofElements, total } = cached ?? sumsOf(before, [], [], path, delta)
-  return sumsOf(after, before, ofElements, path, delta).total - total | 0
+  const old = cached ?? sumsOf(before, nothing, path, delta)
+  // The garbage collector is slow to drop the entries of a `WeakMap`. `before` stays, because a trial reuses it.
+  if (old.source !== undefined) elementSums.delete(old.source)
+  old.source = undefined
+  const sums = sumsOf(after, old, path, delta)
+  sums.source = before
+  return sums.total - old.total | 0
 }

@@ -10,12 +10,12 @@ import * as Option from "effect/Option"
 import { mix, mixText } from "../../primitives/mix.ts"
 import { isObject } from "../../schema/ast/shape.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
-import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { empty, SortedMap } from "../../sortedMap/sortedMap.ts"
 import { newLeaves } from "../normalize/collectionDiff.ts"
 import { ofArrays } from "./arrayDelta.ts"
 import { contentOf, fieldNamesOf } from "./deltaContent.ts"
 import { absent, ofPrimitive, ofPrimitives } from "./primitiveDelta.ts"
+import { ofTrees } from "./sortedDelta.ts"
 
 /** Stored checksums are compared only within one version, so raise it whenever any result changes. */
 export const version = 1
@@ -55,22 +55,17 @@ const ofInstances = (before: Fields, after: Fields, names: ReadonlyArray<string>
   return sum
 }
 
+/** An inserted struct has no fields to compare with. */
+const ofNewFields = (fields: Fields, path: number): number => {
+  let sum = 0
+  for (const name of Object.keys(fields)) sum = sum + delta(absent, fields[name], mixText(path, name)) | 0
+  return sum
+}
+
 const ofEntry = (key: unknown, before: unknown, after: unknown, path: number): number =>
   Object.is(before, after) ? 0 : delta(before, after, mix(path, delta(absent, key)))
 
-const ofSorted = (before: Sorted, after: Sorted, path: number): number => {
-  let sum = 0
-  let size = before.size
-  for (const [old, [key, value]] of newEntries(before.root, after.root)) {
-    if (old === undefined) size++
-    sum = sum + ofEntry(key, old === undefined ? absent : old[1], value, path) | 0
-  }
-  if (size === after.size) return sum
-  for (const [kept, [key, value]] of newEntries(after.root, before.root)) {
-    if (kept === undefined) sum = sum + ofEntry(key, value, absent, path) | 0
-  }
-  return sum
-}
+const ofSorted = (before: Sorted, after: Sorted, path: number): number => ofTrees(before.root, after.root, path, ofEntry)
 
 const ofHashed = (before: Hashed, after: Hashed, path: number): number => {
   let sum = 0
@@ -113,18 +108,19 @@ const ofSameKind = (before: unknown, after: unknown, path: number): number | und
 /** The kind of a content counts too, so that an empty collection differs from an absent one. */
 const ofWhole = (content: unknown, path: number): number => {
   if (!isObject(content)) return ofPrimitive(content, path)
-  if (isFields(content)) return mix(path, -1) + ofFields({}, content, path)
+  if (isFields(content)) return mix(path, -1) + ofNewFields(content, path)
   if (Array.isArray(content)) return mix(path, -2) + ofArrays([], content, path, delta)
   if (content instanceof SortedMap) return mix(path, -3) + ofSorted(empty(), content, path)
   if (content instanceof Map) return mix(path, -4) + ofNative(new Map(), content, path)
   return HashMap.isHashMap(content) ? mix(path, -5) + ofHashed(HashMap.empty(), content, path) : 0
 }
 
-/** The common case: a struct or a row has replaced another. Returns undefined for any other pair. */
-const ofSameStruct = (before: object, after: object, path: number): number | undefined => {
+/** The common case: a struct, a row or a table has replaced another. Returns undefined for any other pair. */
+const ofSameType = (before: object, after: object, path: number): number | undefined => {
   const prototype = Reflect.getPrototypeOf(after)
   if (prototype === null || prototype !== Reflect.getPrototypeOf(before)) return undefined
   if (prototype === Object.prototype) return ofFields(Object(before), Object(after), path)
+  if (before instanceof SortedMap && after instanceof SortedMap) return ofSorted(before, after, path)
   const names = fieldNamesOf(prototype)
   return names === null ? undefined : ofInstances(Object(before), Object(after), names, path)
 }
@@ -140,5 +136,5 @@ export const delta = (before: unknown, after: unknown, path = 1): number => {
     return isObject(after) ? ofContents(before, contentOf(after), path) : ofPrimitives(before, after, path)
   }
   if (!isObject(after)) return ofContents(contentOf(before), after, path)
-  return ofSameStruct(before, after, path) ?? ofContents(contentOf(before), contentOf(after), path)
+  return ofSameType(before, after, path) ?? ofContents(contentOf(before), contentOf(after), path)
 }

@@ -16,9 +16,11 @@ export interface Receipt {
   readonly hasFailed: boolean
 }
 
-/** Identifies one entry of one disk's log, and its handler. */
-export const keyOf = (disk: number, index: Index, term: Term, now: number, { producer }: Result): number =>
-  mixNumber(mixNumber(mixNumber(mixNumber(producer.key, disk), index), term), now)
+/** Identifies the entries of one disk's log that have this term and this cluster time. */
+export const seedOf = (disk: number, term: Term, now: number): number => [disk, term, now].reduce(mixNumber, 0)
+
+/** Identifies one of those entries, and its handler. */
+export const keyOf = (seed: number, index: Index, { producer }: Result): number => mix(seed ^ producer.key, index | 0)
 
 const formsOf = ({ producer: { replyForm, stateForm } }: Result): number => stateForm << 16 | replyForm & 0xffff
 

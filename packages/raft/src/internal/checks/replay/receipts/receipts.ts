@@ -12,7 +12,7 @@ import type { NamedFiles, StorageError } from "../../../../Storage.ts"
 import type { ReplayTrace } from "../../../machine/replayTrace.ts"
 import type { Result, ResultListener } from "../../../machine/results.ts"
 import { messageOf } from "../../../reporting/defects.ts"
-import { keyOf } from "./receipt.ts"
+import { keyOf, seedOf } from "./receipt.ts"
 import { ReceiptFindings } from "./receiptFindings.ts"
 import { ReceiptRing } from "./receiptRing.ts"
 
@@ -42,6 +42,8 @@ export class Receipts implements ResultListener {
   #commands: ReceiptRing | undefined
   #times: ReceiptRing | undefined
   #phase: "Starting" | "Closed" | "Opened" = "Starting"
+  /** Most entries have the term and the time of the previous one. */
+  #latest = { term: -1, now: 0, seed: 0 }
   /** A failed write is reported once. */
   #failure: { readonly cause: unknown } | "Reported" | undefined
 
@@ -67,14 +69,14 @@ export class Receipts implements ResultListener {
 
   /** A replay writes no receipts. If it were stopped later, they would stop the previous version too. */
   onCommand(index: Index, term: Term, now: number, result: Result): void {
-    const key = keyOf(this.#options.disk, index, term, now, result)
+    const key = this.#keyOf(index, term, now, result)
     if (index > this.#options.lastAtStart) this.#add(this.#commands, index, key, result)
     else this.findings?.onCommand(index, term, result, this.#commands?.find(index, key))
   }
 
   /** An entry without a call of `onDue` has a receipt too, so that a replay cannot add one. */
   onTime(index: Index, term: Term, now: number, result: Result): void {
-    const key = keyOf(this.#options.disk, index, term, now, result)
+    const key = this.#keyOf(index, term, now, result)
     if (index > this.#options.lastAtStart) this.#add(this.#times, index, key, result)
     else this.findings?.onTime(index, result, this.#times?.find(index, key))
     this.#times?.flush()
@@ -105,6 +107,13 @@ export class Receipts implements ResultListener {
     if (ring === undefined) return Effect.mapError(this.#options.files.remove(name), messageOf)
     const clear = Effect.try({ try: () => ring.clear(), catch: messageOf })
     return Effect.andThen(clear, Effect.mapError(ring.sync, messageOf))
+  }
+
+  #keyOf(index: Index, term: Term, now: number, result: Result): number {
+    if (term !== this.#latest.term || now !== this.#latest.now) {
+      this.#latest = { term, now, seed: seedOf(this.#options.disk, term, now) }
+    }
+    return keyOf(this.#latest.seed, index, result)
   }
 
   #add(ring: ReceiptRing | undefined, index: Index, key: number, result: Result): void {
