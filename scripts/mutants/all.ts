@@ -14,6 +14,7 @@ import { locate, type Mutant } from "./Mutant.ts"
 import { outcomes } from "./outcomes.ts"
 import { parts } from "./parts.ts"
 import { reads } from "./reads.ts"
+import { receipts } from "./receipts.ts"
 import { rehearsals } from "./rehearsals.ts"
 import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
@@ -44,6 +45,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...rehearsals,
   ...states,
   ...seal,
+  ...receipts,
   ...dates,
   ...deadlines,
   ...timeEdits,

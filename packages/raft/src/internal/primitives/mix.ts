@@ -3,6 +3,12 @@
  * results, so a change needs a new `version` in `stateDelta.ts`.
  */
 
+/** A hash to start from. A small number would collide with the small words that mark a value's type. */
+export const seed = 0x2545f491
+
+/** The words below this mark other types than a string. */
+const firstLength = 16
+
 export const mix = (hash: number, word: number): number => {
   const product = Math.imul(hash ^ word, 0x9e3779b1)
   const spread = Math.imul(product ^ product >>> 15, 0x85ebca6b)
@@ -11,7 +17,7 @@ export const mix = (hash: number, word: number): number => {
 
 export const mixText = (hash: number, text: string): number => {
   const { length } = text
-  let mixed = mix(hash, ~length)
+  let mixed = mix(hash, length + firstLength)
   let index = 1
   for (; index < length; index += 2) mixed = mix(mixed, text.charCodeAt(index - 1) | text.charCodeAt(index) << 16)
   return index === length ? mix(mixed, text.charCodeAt(index - 1)) : mixed

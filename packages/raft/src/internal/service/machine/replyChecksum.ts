@@ -4,7 +4,7 @@
  */
 import * as Option from "effect/Option"
 import type * as SchemaAST from "effect/SchemaAST"
-import { mix, mixNumber, mixText } from "../../primitives/mix.ts"
+import { mix, mixNumber, mixText, seed } from "../../primitives/mix.ts"
 import { idOf } from "../../schema/ast/schemaAst.ts"
 import { isObject, shapeOf } from "../../schema/ast/shape.ts"
 import { absent, ofPrimitive } from "../../state/delta/primitiveDelta.ts"
@@ -35,7 +35,7 @@ export class ReplyChecksum {
 
   of(reply: unknown): number {
     this.isWhole = reply !== undefined
-    return this.#visit(reply, 1)
+    return this.#visit(reply, seed)
   }
 
   #visitorOf(ast: SchemaAST.AST, depth: number): Visit {

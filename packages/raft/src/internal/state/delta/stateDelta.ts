@@ -7,7 +7,7 @@
  */
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
-import { mix, mixText } from "../../primitives/mix.ts"
+import { mix, mixText, seed } from "../../primitives/mix.ts"
 import { isObject } from "../../schema/ast/shape.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
 import { empty, SortedMap } from "../../sortedMap/sortedMap.ts"
@@ -65,7 +65,8 @@ const ofNewFields = (fields: Fields, path: number): number => {
 const ofEntry = (key: unknown, before: unknown, after: unknown, path: number): number =>
   Object.is(before, after) ? 0 : delta(before, after, mix(path, delta(absent, key)))
 
-const ofSorted = (before: Sorted, after: Sorted, path: number): number => ofTrees(before.root, after.root, path, ofEntry)
+const ofSorted = (before: Sorted, after: Sorted, path: number): number =>
+  ofTrees(before.root, after.root, path, ofEntry)
 
 const ofHashed = (before: Hashed, after: Hashed, path: number): number => {
   let sum = 0
@@ -130,7 +131,7 @@ const ofContents = (old: unknown, content: unknown, path: number): number =>
     ofWhole(content, path) - ofWhole(old, path) | 0
 
 /** Returns 0 if the values have the same content, and otherwise almost certainly another 32-bit number. */
-export const delta = (before: unknown, after: unknown, path = 1): number => {
+export const delta = (before: unknown, after: unknown, path = seed): number => {
   if (Object.is(before, after)) return 0
   if (!isObject(before)) {
     return isObject(after) ? ofContents(before, contentOf(after), path) : ofPrimitives(before, after, path)

@@ -1,0 +1,27 @@
+/** The previous release may ignore a sole node's receipts, and may write none. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { programOf } from "../../fixtures/programs.ts"
+import { temporaryDirectory } from "../../fixtures/temporaryDirectory.ts"
+import { latest } from "../../released/Release.ts"
+import { rollbackOf } from "./archivedData.ts"
+import { start } from "./soleShopRuns.ts"
+
+it.live(`a sole node starts after each kill, through a rollback to ${latest} and an upgrade`, () =>
+  Effect.gen(function*() {
+    const cwd = yield* temporaryDirectory
+    const current = programOf("soleShop")
+    const previous = rollbackOf(latest, "SoleShop.ts")!
+    let told = 0
+    for (
+      const [program, build] of [[current, "first"], [previous, "first"], [current, "first"], [current, "bundled"]]
+    ) {
+      const { end, served } = yield* start(cwd, program!, build!, "level4")
+      assert.strictEqual(served, told)
+      told = yield* end(build === "first" ? "SIGKILL" : "SIGTERM")
+    }
+    // The edit takes effect under the previous release, whose checkpoint then overrules the receipts.
+    const edited = yield* start(cwd, previous, "helper", "level4")
+    told = yield* edited.end("SIGTERM")
+    assert.strictEqual((yield* start(cwd, current, "helper", "level4")).served, told)
+  }).pipe(Effect.scoped))
