@@ -30,10 +30,15 @@ for (
     ["uniqueness", releaseOf(byAmount, [])]
   ] as const
 ) {
-  on({ nodes: 1 })(`an edit of an index's ${edit} raises an alarm if it meets an unsaved command`, function*(n1) {
-    yield* Effect.all([n1.snapshot, n1.deploy(before), settle, n1.charge, settle, n1.snapshot])
-    assert.isEmpty(yield* n1.alarm)
-    yield* Effect.all([n1.charge, n1.kill, n1.start(releaseOf(byAmount, ["byCharge"])), settle])
-    assert.match(yield* n1.alarm, /app\/Billing.Charge has changed/)
-  })
+  on({ nodes: 1 })(
+    `an edit of an index's ${edit} raises an alarm if it meets a command without a receipt`,
+    function*(n1) {
+      yield* Effect.all([n1.snapshot, n1.deploy(before), settle, n1.charge, settle, n1.snapshot])
+      assert.isEmpty(yield* n1.alarm)
+      yield* Effect.all([n1.charge, n1.kill])
+      n1.host.disk.scratch?.clear()
+      yield* Effect.all([n1.start(releaseOf(byAmount, ["byCharge"])), settle])
+      assert.match(yield* n1.alarm, /app\/Billing.Charge has changed/)
+    }
+  )
 }
