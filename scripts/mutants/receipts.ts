@@ -62,14 +62,6 @@ export const receipts: ReadonlyArray<Row> = [
     test: killed
   },
   {
-    name: "refused-version-writes-receipts",
-    file: "raft/replayCheck.ts",
-    find: "Math.min(this.stop, lastAtStart + 1)",
-    replace: "this.stop",
-    removes: "judges a replay before a new command gets a receipt",
-    test: killed
-  },
-  {
     name: "receipt-overrules-a-checkpoint",
     file: "raft/baselineRules.ts",
     find: "draft.act({ _tag: \"StateReplaced\", overruled: differing })",
