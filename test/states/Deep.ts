@@ -58,7 +58,8 @@ const run = Effect.fnUntraced(function*([name, [schema, value]]: readonly [strin
   for (const agreed of [[], live.abilities ?? []]) {
     yield* live.agree?.(agreed) ?? Effect.void
     const replies = yield* live.apply(commands.map((payload, index) => ({ position: { term: 1, index }, payload })))
-    assert.ok(replies.every((reply) => reply === undefined), name)
+    const fails = name.startsWith("invalid") && agreed.length > 0
+    assert.ok(replies.every((reply) => (reply !== undefined) === fails), name)
   }
   yield* restored.restore(yield* live.snapshot)
   const [one, other] = [live, restored].map(({ keep }) => Buffer.concat([...keep?.()?.bytes() ?? []]))

@@ -325,7 +325,11 @@ export const observe = (value: unknown, seen = new Set<unknown>()): string => {
   if (HashMap.isHashMap(value) || HashSet.isHashSet(value)) return `${mark}hashed(${all(value).toSorted().join()})`
   if (Duration.isDuration(value) || DateTime.isDateTime(value)) return JSON.stringify(value)
   const type = mark + (value.constructor?.name ?? "no prototype")
-  if (value instanceof Cached) return `${type}(${observe(Object.assign(value, { cache: [value] }).order, seen)})`
+  if (value instanceof Cached) {
+    // A frozen instance takes no cache from outside.
+    Reflect.set(value, "cache", [value])
+    return `${type}(${observe(value.order, seen)})`
+  }
   if (value instanceof Failed) return `${type}(${all([value.message, value.cause]).join()})`
   if (value instanceof Money) return `${type}(${value.price})`
   if (value instanceof Date) return `${type}(${value.getTime()})`
@@ -333,3 +337,7 @@ export const observe = (value: unknown, seen = new Set<unknown>()): string => {
     SortedMap.isSortedMap(value) || Chunk.isChunk(value)
   return `${type}(${all(isIterable ? value : Object.entries(value)).join()})`
 }
+
+/** The capabilities of a machine apart from the seal, so that it accepts what older releases accept. */
+export const unsealed = ({ abilities = [] }: { readonly abilities?: ReadonlyArray<string> | undefined }) =>
+  abilities.filter((name) => name !== "effect-raft/sealed-handlers")

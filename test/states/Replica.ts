@@ -7,7 +7,7 @@
 import { Effect, Logger, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
-import { generate, observe, randomOf, storableLeaf } from "./Generated.ts"
+import { generate, observe, randomOf, storableLeaf, unsealed } from "./Generated.ts"
 
 /** The outcome of a command, and the state after it. */
 export interface Step {
@@ -42,7 +42,7 @@ const run = Effect.fnUntraced(function*(round: number) {
   const start = Effect.fnUntraced(function*(from?: StateMachine["Service"]) {
     const machine = yield* layer.machine
     if (from !== undefined) yield* machine.restore(yield* from.snapshot)
-    yield* machine.agree?.(machine.abilities ?? []) ?? Effect.void
+    yield* machine.agree?.(unsealed(machine)) ?? Effect.void
     return machine
   })
   const steps: Array<Step> = []
@@ -83,7 +83,7 @@ const runSwitching = Effect.fnUntraced(function*(round: number) {
   const node = prefix === "" ? Replicated.describe([layer]) : Replicated.describe([First.toLayer(0, {}), layer])
   const steps: Array<Step> = []
   let machine = yield* node.machine
-  const agree = () => machine.agree?.(isEnabled ? machine.abilities ?? [] : []) ?? Effect.void
+  const agree = () => machine.agree?.(isEnabled ? unsealed(machine) : []) ?? Effect.void
   for (let index = 1; index <= commandsPerSchema; index++) {
     const payload = Buffer.from(JSON.stringify([`${prefix}Next`, { seed: random(2 ** 30) }]))
     const isSwitch = random(2) === 0

@@ -6,7 +6,18 @@ import { BigDecimal, DateTime, Duration, Effect, HashMap, Option, Result, Schema
 import * as Replicated from "effect-raft/Replicated"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as Table from "effect-raft/Table"
-import { classes, generate, leaf, leaves, observe, overflowing, pick, type Random, randomOf } from "./Generated.ts"
+import {
+  classes,
+  generate,
+  leaf,
+  leaves,
+  observe,
+  overflowing,
+  pick,
+  type Random,
+  randomOf,
+  unsealed
+} from "./Generated.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -162,7 +173,7 @@ const serviceOf = (declaration: string, seed: number) => {
 /** Returns the verdict, state and hash after each command, and the snapshots from which the service restarts. */
 export const commands = Effect.fnUntraced(function*(declaration: string, seed: number) {
   const machine = yield* serviceOf(declaration, seed).machine
-  const agree = Effect.suspend(() => machine.agree?.(machine.abilities ?? []) ?? Effect.void)
+  const agree = Effect.suspend(() => machine.agree?.(unsealed(machine)) ?? Effect.void)
   const events: Array<string> = []
   yield* agree
   for (let index = 1; index <= 8; index++) {
