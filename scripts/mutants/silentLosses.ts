@@ -40,8 +40,8 @@ export const silentLosses: ReadonlyArray<Row> = [
   {
     name: "watch-ignores-the-time",
     file: "raft/serviceClients.ts",
-    find: "timed.has(tag) ? RefreshInterval.byDefault : undefined",
-    replace: "undefined",
+    find: "timed.has(tag) || ",
+    replace: "",
     removes: "reruns a watched query that takes `now` every second",
     test: refresh
   },

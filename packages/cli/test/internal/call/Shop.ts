@@ -7,8 +7,7 @@ const Secret = Schema.Redacted(Schema.String)
 
 class Taken extends Schema.TaggedError<Taken>()("Taken", { title: Schema.String, token: Secret }) {}
 
-/** `onApply` runs whenever a node applies `List`. */
-export const make = (onApply: () => void = () => {}) => {
+export const make = () => {
   let generated = 0
 
   class Draft extends Schema.Class<Draft>("Draft")({
@@ -38,7 +37,6 @@ export const make = (onApply: () => void = () => {}) => {
     [],
     {
       List: (lots, draft, _, now) => {
-        onApply()
         const { title, token } = draft
         if (lots.some((lot) => lot.draft.title === title)) return Result.fail(new Taken({ title, token }))
         const lot = new Lot({ draft, createdAt: DateTime.makeUnsafe(now) })

@@ -25,7 +25,7 @@ it.effect("typed services and other parts continue during a slow command, and la
     yield* run(words.propose("a"))
     yield* TestClock.adjust(3000)
     const slow = yield* fork(words.propose("slow 2000"))
-    yield* TestClock.adjust(100)
+    yield* eventually(Effect.sync(() => disk.batches.length === 2))
     const read = yield* fork(words.read(undefined))
     const later = yield* fork(Effect.forEach(["b", "c"], words.propose, { concurrency: 2 }))
     const others = Effect.all([

@@ -39,9 +39,12 @@ export const make = (signature: SchemaAST.PropertySignature): AcceptField => {
   if (reduce === undefined) return acceptWhole
   const passesChecks = CompiledParsers.guard(Schema.make(type))
   const valid = new WeakSet<object>()
-  /** Under `RejectInvalidStates`, an invalid stored row fails each command that changes the field and keeps the row. */
-  const canSkip = (stored: unknown, { isStrict }: Findings): boolean =>
-    isStrict !== true || (isObject(stored) && valid.has(stored)) || passesChecks(stored)
+  /**
+   * If invalid states are rejected, an invalid stored row fails each command that changes the field and keeps the row.
+   * Otherwise the verdict would depend on which unchanged rows a member's tree makes it visit.
+   */
+  const canSkip = (stored: unknown, { isStoredValid, isStrict }: Findings): boolean =>
+    isStrict !== true || isStoredValid === true || (isObject(stored) && valid.has(stored)) || passesChecks(stored)
   return (before, after, findings) => {
     if (findings.sharesRows !== true) return acceptWhole(before, after, findings)
     const reduced = reduce(canSkip(before, findings) ? before : undefined, after[name])

@@ -298,6 +298,8 @@ describe("a new version in an idle cluster", () => {
       const nodes = yield* start(
         { n1: 1, n2: 1, n3: 1 },
         {
+          // From level 5, the side channel also carries the members' clocks.
+          config: { featureLevel: 4 },
           transport: (_, __, transport) => ({
             join: (self, receive) =>
               Effect.map(

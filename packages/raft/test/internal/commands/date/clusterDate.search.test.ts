@@ -163,7 +163,8 @@ const run = (seed: number, hasDeploys: boolean) => {
   const mayLag = seed % 2 === 0
   const checker = new Checker()
   const versions = new Map(ids.map((id) => [id, 1]))
-  const config = { electionTimeout: 500, heartbeatInterval: 150, snapshotEntries: 60, entriesKept: 10 }
+  // The checker watches the handlers, so no trial may run them.
+  const config = { featureLevel: 4, electionTimeout: 500, heartbeatInterval: 150, snapshotEntries: 60, entriesKept: 10 }
   return TestCluster.scenario(
     (node: Raft.Options) => checker.layerOf(versions.get(node.id)!)(node),
     Effect.fnUntraced(function*(cluster) {

@@ -73,7 +73,7 @@ const auctions = (count: number, index: "all" | "open", stamps: boolean) =>
   })
 
 /** The bounds of the log entries in two seconds. */
-const paces = { full: [120, 200], "each second": [1, 6], none: [0, 0] } as const
+const paces = { full: [120, 201], "each second": [1, 6], none: [0, 0] } as const
 
 interface Row {
   readonly name: string

@@ -66,7 +66,7 @@ const cases: Record<string, Case> = {
 }
 
 /** Each rule lacks the capabilities that match its pattern. */
-const rules = { legacy: /effect-raft/, previous: /^-|exact-values/, current: /^-/ }
+const rules = { legacy: /effect-raft/, previous: /^-|exact-values|sealed/, current: /^-|sealed/ }
 type Rule = keyof typeof rules
 type Entry = Rule | "Set" | "Copy"
 const isRule = (entry: Entry): entry is Rule => entry in rules
