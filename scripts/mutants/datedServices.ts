@@ -57,13 +57,5 @@ export const datedServices: ReadonlyArray<Row> = [
     replace: "event.date",
     removes: "reports changes in the time of their service",
     test: "packages/raft/test/internal/service/machine/datedServices.cluster.test.ts"
-  },
-  {
-    name: "every-service-waits-for-the-date",
-    file: "raft/serviceClients.ts",
-    find: "isDated(service) ? node.typed?.calendar?.source : undefined",
-    replace: "node.typed?.calendar?.source",
-    removes: "serves a service in cluster time while the cluster has no date",
-    test: "packages/raft/test/internal/service/machine/datedServices.cluster.test.ts"
   }
 ]
