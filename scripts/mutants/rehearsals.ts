@@ -67,14 +67,6 @@ export const rehearsals: ReadonlyArray<Row> = [
     test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
   },
   {
-    name: "forecast-skips-rows-under-a-default",
-    file: "raft/invalidChanges.ts",
-    find: "check(service, before, after, true)",
-    replace: "check(service, before, after)",
-    removes: "lists the commands that an invalid stored row would fail",
-    test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
-  },
-  {
     name: "rehearsal-reads-the-real-clock",
     file: "packages/raft/src/internal/rehearsal/release.ts",
     find: "  entryClock.isAlwaysOn = true\n",

@@ -205,10 +205,13 @@ describe.each([3, 50])("an invalid row among %s", (length) => {
   )
   const stored = { all: Array.from({ length }, (_, n) => [n, { balance: n - 1, id: "" }]) }
 
-  it.effect("is listed with the commands that change its field, if that has a decoding default", () =>
+  it.effect("is listed with the commands that change its field, if the table is small enough to be copied", () =>
     Effect.map(forecast(layer, [level4(), edit(7), edit(8)], stored), (result) => {
-      assert.deepStrictEqual(listed(result), ["InvalidRows Edit 2 at 3", "InvalidRows  1 at undefined"])
-      assert.include(result?.failures[1]?.example, "at the key 0")
+      assert.deepStrictEqual(
+        listed(result),
+        ["InvalidRows Edit 2 at 3", "InvalidRows  1 at undefined"].slice(+(length > 3))
+      )
+      assert.include(result?.failures.at(-1)?.example, "at the key 0")
     }))
 
   it.effect("is listed without any command", () =>
@@ -259,7 +262,7 @@ describe("a deadline", () => {
     Effect.map(
       forecast(timed({ onDue: (state, now) => ({ ...close(state, now), winner: randomUUID() }) }), passing),
       (result) =>
-        assert.deepStrictEqual(listed(result), ["NotDeterministic Edit 1 at 3", "NotDeterministic onDue 2 at 5"])
+        assert.deepStrictEqual(listed(result), ["NotDeterministic Edit 2 at 3", "NotDeterministic onDue 2 at 5"])
     ))
 
   it.effect("lists a due that sorts in place", () =>

@@ -9,8 +9,8 @@ export interface Invalid {
   readonly reason: string
 }
 
-const check = (service: HostedService, before: unknown, after: unknown, isStrict = false): string | undefined =>
-  tryOr(() => DryRun.normalize(service, before, after, isStrict).invalid, undefined)
+const check = (service: HostedService, before: unknown, after: unknown): string | undefined =>
+  tryOr(() => DryRun.normalize(service, before, after).invalid, undefined)
 
 /** Checks the changed parts, as a node below feature level 5 does for its warning. */
 export const inChange = (service: HostedService, before: unknown, after: unknown): Invalid | undefined => {
@@ -18,10 +18,4 @@ export const inChange = (service: HostedService, before: unknown, after: unknown
   if (reason === undefined) return undefined
   // The reverse change checks the earlier values of the same parts.
   return { cause: check(service, after, before) === undefined ? "InvalidState" : "InvalidRows", reason }
-}
-
-/** Also checks the unchanged rows of a changed field with a decoding default, however many they are. */
-export const inFields = (service: HostedService, before: unknown, after: unknown): Invalid | undefined => {
-  const reason = check(service, before, after, true)
-  return reason === undefined ? undefined : { cause: "InvalidRows", reason }
 }

@@ -1,7 +1,7 @@
 /** Recognizes a call that fails in the new release because a check of the state's schema has become tighter. */
 import type { Handler } from "./finding.ts"
 import { newestIn } from "./handlers.ts"
-import { inChange, inFields } from "./invalidChanges.ts"
+import { inChange } from "./invalidChanges.ts"
 import type { ServicePair, States } from "./servicePair.ts"
 
 export interface Tightened {
@@ -14,7 +14,7 @@ export const find = (pair: ServicePair, before: States, handler: Handler): Tight
   const { next, old } = pair
   if (!next.isSealed) return undefined
   const expected = pair.expectedAfter(before)
-  const invalid = inChange(next.service, before[1], expected) ?? inFields(next.service, before[1], expected)
+  const invalid = inChange(next.service, before[1], expected)
   if (invalid === undefined) return undefined
   const isCurrent = invalid.cause === "InvalidState" && newestIn(old, handler) === handler.version
   return { _tag: isCurrent ? "CheckTightened" : "CheckTooEarly", reason: invalid.reason }

@@ -45,7 +45,6 @@ export class SealedReplay implements Replay<Fact> {
   constructor(release: Release, table: SessionTable, now: () => number) {
     const allowances = {
       copies: new Allowance(now, 1),
-      storedRows: new Allowance(now, 1),
       trials: new Allowance(now, owedTrials)
     }
     this.#release = release

@@ -10,7 +10,7 @@ import type * as DryRun from "../../service/seal/dryRun.ts"
 import type { EntryClock } from "../../service/seal/entryClock.ts"
 import { Freezer } from "../../service/seal/freezer.ts"
 import { delta } from "../../state/delta/stateDelta.ts"
-import { inChange, inFields } from "../invalidChanges.ts"
+import { inChange } from "../invalidChanges.ts"
 import type { Difference } from "../values/changeDiff.ts"
 import { Printer } from "../values/printer.ts"
 import type { Typed } from "../values/values.ts"
@@ -33,7 +33,7 @@ export interface Call {
 }
 
 /** The work that may cost as much as the state is large. */
-export type Allowances = Readonly<Record<"copies" | "storedRows" | "trials", Allowance>>
+export type Allowances = Readonly<Record<"copies" | "trials", Allowance>>
 
 /** A run of a handler on a frozen state. */
 export interface Run {
@@ -53,8 +53,6 @@ export class SealedService {
   readonly #allowances: Allowances
   /** The handlers that a trial has refused as not deterministic. */
   readonly #random = new Map<string, Cause>()
-  /** Whether a call may have stored an invalid row. A restore counts the rows of a snapshot in `failedChecks`. */
-  #mayHoldInvalid = false
   /** Whether a check of the current call was left out, or ran on a stale copy. */
   #isPartlyTried = false
 
@@ -78,7 +76,6 @@ export class SealedService {
     const repeated: Run = { handler: logged, state, outcome: this.runs.run(logged, state), call }
     const found = this.#compare(repeated, call)
     if (newest === logged) return found.length > 0 ? found : this.judge(repeated, isExact)
-    this.#mayHoldInvalid ||= Result.getOrUndefined(repeated.outcome)?.invalid !== undefined
     const earlier: Findings = this.#random.has(logged.name)
       ? [{ _tag: "RandomBefore", service: this.slot.id, handler: logged.name }]
       : []
@@ -156,17 +153,9 @@ export class SealedService {
       : result.invalid === undefined
       ? undefined
       : inChange(service, state, result.state)
-    if (invalid !== undefined) {
-      this.#mayHoldInvalid = true
-      const isCertain = !this.hasGaps && (isExact || isReplayed)
-      return isCertain ? this.failure(run, invalid) : [{ _tag: "MaybeInvalid", service: id, handler: handler.name }]
-    }
-    if (result.invalid !== undefined || !(this.#mayHoldInvalid || service.described.codecs.failedChecks.count > 0)) {
-      return []
-    }
-    const kept = this.#allowances.storedRows.run(handler.name, () => [inFields(service, state, result.state)])
-    this.#isPartlyTried ||= kept === undefined
-    return kept?.[0] === undefined ? [] : this.failure(run, kept[0])
+    if (invalid === undefined) return []
+    const isCertain = !this.hasGaps && (isExact || isReplayed)
+    return isCertain ? this.failure(run, invalid) : [{ _tag: "MaybeInvalid", service: id, handler: handler.name }]
   }
 
   #tryDue(run: Run, after: unknown): Findings {

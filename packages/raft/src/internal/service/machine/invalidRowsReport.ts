@@ -9,10 +9,7 @@ const advice = "The data is kept, but a handler that passes it to a constructor 
 
 const failuresOf = ({ described }: HostedService): number => described.codecs.failedChecks.count
 
-/**
- * Creates a wrapper for the restores of one node. It reports each table once, however often the node loads it, and
- * returns the services whose states are valid.
- */
+/** Creates a wrapper for the restores of one node. It reports each table once, however often the node loads it. */
 export const make = (services: ReadonlyArray<HostedService>) => {
   const reported = new Set<string>()
   const report = Effect.fnUntraced(function*({ service, state }: ServiceState, hasFailed: boolean) {
@@ -25,17 +22,13 @@ export const make = (services: ReadonlyArray<HostedService>) => {
       if (!reported.has(place)) yield* Effect.logWarning(`${id}: ${InvalidRows.describe(finding)}. ${advice}`)
       reported.add(place)
     }
-    return step.value.length === 0
   })
   return Effect.fnUntraced(function*<E>(restore: Effect.Effect<ReadonlyArray<ServiceState>, E>) {
     const before = new Map(services.map((service) => [service, failuresOf(service)]))
     const states = yield* restore
-    const valid = new Set<HostedService>()
     for (const each of states) {
-      if (!isInitial(each) && (yield* report(each, failuresOf(each.service) !== before.get(each.service)))) {
-        valid.add(each.service)
-      }
+      if (!isInitial(each)) yield* report(each, failuresOf(each.service) !== before.get(each.service))
     }
-    return { states, valid }
+    return states
   })
 }

@@ -1,10 +1,11 @@
 /**
  * The `delta` of two arrays. The checksum of an array is a polynomial whose coefficients are those of its elements.
- * Removing one element moves all later ones, so a long array that has shifted keeps the checksums of its elements.
+ * Removing one element moves all later ones, so an array that has shifted keeps the checksums of its elements.
  *
  * The loops run on copies, because V8 copies a frozen array many times faster than it reads the elements.
  */
 import { mix } from "../../primitives/mix.ts"
+import { isObject } from "../../schema/ast/shape.ts"
 import { finder } from "../../sortedMap/arrayDiff.ts"
 import { absent } from "./primitiveDelta.ts"
 
@@ -24,7 +25,7 @@ interface Sums {
 
 const elementSums = new WeakMap<Elements, Sums>()
 
-/** An array has shifted if more positions than this hold another element. */
+/** An array has shifted if more positions than this hold another element, or if an object has moved. */
 const maxReplaced = 8
 
 /** The powers of a number that is 5 modulo 8 repeat as late as possible. */
@@ -38,11 +39,15 @@ const polynomial = (coefficients: ReadonlyArray<number>, base: number): number =
   return sum
 }
 
+/** Comparing a moved element with the one that it replaces would visit all of both, and they may hold whole tables. */
+const hasMoved = (element: unknown, other: Elements): boolean => isObject(element) && other.includes(element)
+
 /** Returns undefined if the array has shifted. */
 const byPosition = (before: Elements, after: Elements, path: number, delta: Delta): number | undefined => {
   const base = baseOf(path)
   const common = Math.min(before.length, after.length)
   let sum = 0
+  if (hasMoved(before[common], after) || hasMoved(after[common], before)) return undefined
   for (let index = before.length - 1; index >= common; index--) {
     sum = Math.imul(sum, base) + delta(before[index], absent, path) | 0
   }
@@ -52,7 +57,7 @@ const byPosition = (before: Elements, after: Elements, path: number, delta: Delt
   for (let index = common - 1, replaced = 0; index >= 0; index--) {
     sum = Math.imul(sum, base)
     if (before[index] === after[index]) continue
-    if (++replaced > maxReplaced) return undefined
+    if (++replaced > maxReplaced || hasMoved(after[index], before)) return undefined
     sum = sum + delta(before[index], after[index], path) | 0
   }
   return sum
@@ -87,7 +92,8 @@ const sumsOf = (array: Elements, previous: Previous, path: number, delta: Delta)
     const element = elements[index]
     const isPastEnd = old >= before.length
     // Hashing a few appended elements is faster than a search.
-    const isAppended = isPastEnd && (before.length === 0 || elements.length - index <= maxReplaced)
+    const isAppended = isPastEnd &&
+      (before.length === 0 || (elements.length - index <= maxReplaced && !hasMoved(element, before)))
     const found = isAppended ? -1 : indexOf(element, old)
     if (found >= 0) ofElements[index] = known[old = found] ?? 0
     else ofElements[index] = (known[old] ?? 0) + delta(isPastEnd ? absent : before[old], element, path) | 0
@@ -99,7 +105,7 @@ const sumsOf = (array: Elements, previous: Previous, path: number, delta: Delta)
 }
 
 const knownSums = (array: Elements, path: number): Sums | undefined => {
-  const sums = array.length > maxReplaced ? elementSums.get(array) : undefined
+  const sums = elementSums.get(array)
   const isCurrent = sums?.path === path && sums.elements.length === array.length
   return isCurrent && sums.isFrozen === Object.isFrozen(array) ? sums : undefined
 }

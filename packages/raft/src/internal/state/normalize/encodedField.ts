@@ -39,12 +39,9 @@ export const make = (signature: SchemaAST.PropertySignature): AcceptField => {
   if (reduce === undefined) return acceptWhole
   const passesChecks = CompiledParsers.guard(Schema.make(type))
   const valid = new WeakSet<object>()
-  /**
-   * If invalid states are rejected, an invalid stored row fails each command that changes the field and keeps the row.
-   * Otherwise the verdict would depend on which unchanged rows a member's tree makes it visit.
-   */
-  const canSkip = (stored: unknown, { isStoredValid, isStrict }: Findings): boolean =>
-    isStrict !== true || isStoredValid === true || (isObject(stored) && valid.has(stored)) || passesChecks(stored)
+  /** Under `RejectInvalidStates`, an invalid stored row fails each command that changes the field and keeps the row. */
+  const canSkip = (stored: unknown, { checksStoredRows }: Findings): boolean =>
+    checksStoredRows !== true || (isObject(stored) && valid.has(stored)) || passesChecks(stored)
   return (before, after, findings) => {
     if (findings.sharesRows !== true) return acceptWhole(before, after, findings)
     const reduced = reduce(canSkip(before, findings) ? before : undefined, after[name])
@@ -53,7 +50,7 @@ export const make = (signature: SchemaAST.PropertySignature): AcceptField => {
     if (reduced.rows < bulkRows) noteEncoded?.(before, restored[name], findings, cause)
     const isValid = findings.invalid === undefined
     const kept = reduced.complete(restored[name], isValid)
-    if (isValid && findings.isStrict === true && isObject(kept)) valid.add(kept)
+    if (isValid && findings.checksStoredRows === true && isObject(kept)) valid.add(kept)
     return { [name]: kept }
   }
 }

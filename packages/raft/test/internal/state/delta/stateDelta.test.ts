@@ -243,3 +243,21 @@ describe.each(Object.entries(kinds))("the delta of %s", (name, { build, remove, 
     }
   })
 })
+
+it("moving the elements of a short array visits their content only once", () => {
+  let reads = 0
+  const elementOf = (id: number) => ({
+    get rows() {
+      return reads++, id
+    }
+  })
+  let before = Object.freeze([0, 1, 2, 3].map(elementOf))
+  const moves = [[1, 2, 3, 0], [1, 0, 2, 3], [3, 0, 1, 2], [1, 2, 3]]
+  for (const move of moves) {
+    const after = Object.freeze(move.map((index) => before[index]!))
+    const change = delta(before, after)
+    assert.strictEqual(reads, 4)
+    assert.strictEqual(change, delta(structuredClone(before), structuredClone(after)))
+    ;[before, reads] = [after, 4]
+  }
+})
