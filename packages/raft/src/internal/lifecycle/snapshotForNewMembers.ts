@@ -65,7 +65,8 @@ const ensure = Effect.fnUntraced(function*(
     const { state, state: { id, log } } = current
     // Any other node rejects the change.
     const mayLead = isLeader(state) || isSoleMember(Log.membership(log), id)
-    return mayLead && (log.boundary.index === 0 || !replay.isChecked || requiredSnapshot.isPending)
+    return mayLead &&
+      (log.boundary.index === 0 || !replay.isChecked || requiredSnapshot.isPending || replay.hasMigratedSnapshot)
   }
   const reject = (reason = "it timed out") => {
     const detail =

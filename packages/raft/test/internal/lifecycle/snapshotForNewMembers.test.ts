@@ -2,7 +2,7 @@
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
-import { MemoryNetwork, MemoryStorage, Raft, RaftConfig, Replicated, Storage, Transport } from "effect-raft"
+import { MemoryNetwork, MemoryStorage, Migration, Raft, RaftConfig, Replicated, Storage, Transport } from "effect-raft"
 
 class Billing extends Replicated.Service<Billing>()("app/Billing", {
   state: Schema.Int,
@@ -33,11 +33,11 @@ const makeCluster = () => {
     )
   }
   /** Deploys `taxed` on n1, adds two members, and returns the totals of all three. */
-  const grow = (patch?: Patch, isEager = false) =>
+  const grow = (patch?: Patch, isEager = false, version = taxed) =>
     Effect.gen(function*() {
       const nodes = yield* Effect.forEach(
         ["n1", "n2", "n3"],
-        (id) => Layer.build(layerOf(taxed, id, id === "n1" ? patch : undefined))
+        (id) => Layer.build(layerOf(version, id, id === "n1" ? patch : undefined))
       )
       if (!isEager) yield* Effect.provide(Raft.ready, nodes[0]!)
       for (const id of ["n2", "n3"]) yield* Context.get(nodes[0]!, Raft.Raft).addVoter({ id, address: id })
@@ -71,6 +71,24 @@ it.effect("a member that is added during the replay waits until the checkpoint h
     yield* Effect.provide(beyondSnapshot, layerOf(plain, "n1"))
     const slow: Patch = ({ write }) => ({ write: (...args) => Effect.delay(Effect.suspend(() => write(...args)), 20) })
     assert.deepStrictEqual(yield* grow(slow, true), [200, 200, 200])
+  }).pipe(inVirtualTime))
+
+it.effect("new members get the values that a migration step has drawn on the sole node", () =>
+  Effect.gen(function*() {
+    const { grow, layerOf } = makeCluster()
+    yield* Effect.provide(Effect.all([beyondSnapshot, snapshot]), layerOf(plain, "n1"))
+    let draws = 0
+    const Sum = Schema.Struct({ sum: Schema.Int })
+    const drawing = Replicated.Service<Billing>()("app/Billing", {
+      state: Sum,
+      commands: { Charge: Replicated.command({}) },
+      queries: { Total: Replicated.query({ success: Schema.Int }) }
+    }).toLayer(
+      { sum: 0 },
+      { Charge: (state) => [state, undefined], Total: ({ sum }) => sum },
+      { migrations: [Migration.convert(Schema.Int, Sum, () => ({ sum: ++draws }))] }
+    )
+    assert.lengthOf(new Set(yield* grow(undefined, false, drawing)), 1)
   }).pipe(inVirtualTime))
 
 it.effect("adding a member fails with the cause while the snapshot fails", () =>

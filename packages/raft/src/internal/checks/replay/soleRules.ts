@@ -7,7 +7,7 @@ import { accepts } from "./replayState.ts"
 
 /** Returns why the node must stop, if the replay has changed an acknowledged result outside the `matching` services. */
 export const refusalOf = (draft: Draft, matching: ReadonlyArray<string> = []): string | undefined => {
-  const { facts: { receipts }, state: { handlers, record, setup } } = draft
+  const { facts: { receipts }, state: { handlers, isRollback, record, setup } } = draft
   const difference = receipts?.differences.find(({ services, verdict }) =>
     verdict === "Block" && services.some((id) => !matching.includes(id))
   )
@@ -17,7 +17,7 @@ export const refusalOf = (draft: Draft, matching: ReadonlyArray<string> = []): s
     checkpoint !== undefined && index >= difference.index
   )
   const cause = Advice.causeOf(Handlers.within(difference.services, Handlers.unverified(handlers)))
-  const remedy = isSaved ? Advice.rollForward : Advice.stopCleanly
+  const remedy = isSaved || isRollback ? Advice.rollForward : Advice.stopCleanly
   return [Advice.changesResult(difference), remedy, Advice.acceptWith(setup.lastAtStart), cause].join(". ")
 }
 

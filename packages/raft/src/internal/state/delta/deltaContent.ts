@@ -8,7 +8,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { crc32 } from "../../../shared/Checksum.ts"
-import { isObject } from "../../schema/ast/shape.ts"
+import { tryOr } from "../../primitives/resourceErrors.ts"
 import { wrappedIn } from "../../schema/values/wrappedValues.ts"
 import { SortedMap } from "../../sortedMap/sortedMap.ts"
 import { keyMapOf } from "../normalize/collectionDiff.ts"
@@ -31,11 +31,10 @@ const declaredFieldsOf = (value: object, names: ReadonlyArray<string>): object =
   return fields
 }
 
-/** An instance of an unknown class counts only by its text, because a query may have filled caches in its fields. */
-const textOf = (value: { readonly toJSON?: unknown }): unknown => {
-  const json: unknown = typeof value.toJSON === "function" ? value.toJSON() : undefined
-  return isObject(json) ? undefined : json
-}
+const withBigInts = (_: string, value: unknown): unknown => typeof value === "bigint" ? `${value}n` : value
+
+/** An instance of an unknown class counts by its JSON text. A cyclic one has none. */
+const textOf = (value: object): unknown => tryOr(() => JSON.stringify(value, withBigInts), undefined)
 
 const ofContainer = (value: object): unknown => {
   if (Option.isOption(value)) return Option.toArray(value)

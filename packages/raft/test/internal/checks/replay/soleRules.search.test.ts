@@ -51,6 +51,13 @@ describe("the rollback of a migration", () => {
     yield* Effect.all([serves(n1, 200), n1.kill, n1.start(original), serves(n1, 200)])
   })
 
+  test("names that version also if the checkpoint is older than the command", function*(n1) {
+    yield* Effect.all([n1.deploy(migrated(({ sum }) => [{ sum: sum + price(sum) }, price(sum)])), n1.total, settle])
+    yield* killAfter(n1, n1.attempt(Billing.use(({ Charge }) => Charge({ amount: 100 }))))
+    yield* n1.start(original)
+    assert.include(yield* refusalOf(n1), "because this one cannot load the saved state")
+  })
+
   test("stops for another outcome", function*(n1) {
     yield* rollBackAfter(n1, migrated(({ sum }) => sum > 0 ? Result.fail("closed") : [{ sum: 100 }, 100]))
     assert.include(yield* refusalOf(n1), "it no longer fails")
