@@ -31,10 +31,11 @@ const declaredFieldsOf = (value: object, names: ReadonlyArray<string>): object =
   return fields
 }
 
-const withBigInts = (_: string, value: unknown): unknown => typeof value === "bigint" ? `${value}n` : value
-
-/** An instance of an unknown class counts by its JSON text. A cyclic one has none. */
-const textOf = (value: object): unknown => tryOr(() => JSON.stringify(value, withBigInts), undefined)
+/**
+ * An instance of an unknown class counts only by its `toJSON`, because a query may have filled caches in its fields.
+ */
+const textOf = (value: { readonly toJSON?: unknown }): unknown =>
+  typeof value.toJSON === "function" ? tryOr(() => JSON.stringify(value), undefined) : undefined
 
 const ofContainer = (value: object): unknown => {
   if (Option.isOption(value)) return Option.toArray(value)

@@ -42,18 +42,15 @@ const samples: Record<string, unknown> = {
   url: new URL("https://example.com/a")
 }
 
-it("tells the instances of an unknown class apart by their fields, and accepts a cyclic one", () => {
-  class Money {
-    readonly cents: unknown
-    constructor(cents: unknown) {
-      this.cents = cents
+it("tells the instances of an unknown class apart by their toJSON, and ignores their caches", () => {
+  const prototype = {
+    toJSON(this: { cents: number }) {
+      return { cents: this.cents }
     }
   }
-  assert.notStrictEqual(delta(new Money(20n), new Money(25n)), 0)
-  assert.strictEqual(delta(new Money(20n), new Money(20n)), 0)
-  const cyclic = new Money([])
-  ;(cyclic.cents as Array<Money>).push(cyclic)
-  assert.isNumber(delta(null, cyclic))
+  const money = (fields: object) => Object.assign(Object.create(prototype), fields)
+  assert.notStrictEqual(delta(money({ cents: 20 }), money({ cents: 25 })), 0)
+  assert.strictEqual(delta(money({ cents: 20 }), money({ cents: 20, text: "0.20" })), 0)
 })
 
 it("keeps the results of its version, because receipts store them", () => {
