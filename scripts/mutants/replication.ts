@@ -3,6 +3,14 @@ import type { Row } from "./Mutant.ts"
 
 export const replication: ReadonlyArray<Row> = [
   {
+    name: "slow-follower-loses-its-entries",
+    file: "raft/Compaction.ts",
+    find: "settings.keepsSnapshotSize === true &&",
+    replace: "settings.keepsSnapshotSize === false &&",
+    removes: "keeps the entries that a slow follower needs after a snapshot transfer",
+    test: "packages/raft/test/Raft/Raft.slowFollower.test.ts"
+  },
+  {
     name: "older-term-commits-by-counting",
     file: "raft/Commit.ts",
     find: "held > commit && held >= since",
