@@ -72,7 +72,7 @@ const leaderOf = (members: Members) => {
   return eventually("a member leads", Effect.flatMap(leader, (found) => Effect.fromOption(found)))
 }
 
-const filesSetAside = ({ folder }: StoreCluster.Member) => globSync(join(folder, "data/store/*.aside-*"))
+const filesSetAside = ({ folder }: StoreCluster.Member) => globSync(join(folder, "data/raft/store.db.aside-*"))
 
 it.live("the store compiles, and passes the guide's suite", () =>
   Effect.gen(function*() {
@@ -111,6 +111,9 @@ it.live("the store applies each write once through kills, a wiped node and a res
     yield* killAll
     yield* cli("restore", "store.backup", "restored", "--cluster", "store-2", "--members", peers)
     for (const { folder, id } of members) {
+      for (const file of globSync("store.db*", { cwd: join(folder, "data/raft") })) {
+        renameSync(join(folder, "data/raft", file), join(directory, "restored", id, file))
+      }
       rmSync(join(folder, "data/raft"), { recursive: true })
       renameSync(join(directory, "restored", id), join(folder, "data/raft"))
     }

@@ -15,7 +15,7 @@ import type { LookupFunction } from "node:net"
 type Callback = Parameters<LookupFunction>[2]
 
 /** A lookup that fails after this many milliseconds marks its name as slow. */
-const slowAfter = 1000
+export const slowAfter = 1000
 /** The milliseconds after which the next dial abandons a lookup, so that one that never ends blocks no name. */
 const abandonAfter = 60_000
 const maxSlowNames = 1024
@@ -75,8 +75,11 @@ export const make = (resolve: LookupFunction, now: () => number): LookupFunction
   }
 }
 
+/** The real time in milliseconds, because a lookup ignores a test's clock. */
+export const realTime = (): number => Monotonic.nowOf(Clock.Clock.defaultValue())
+
 /** All nodes and clients of a process share this function, because they share its threads. */
 export const lookup: LookupFunction = make(
   (name, options, done) => dns.lookup(name, options, done),
-  () => Monotonic.nowOf(Clock.Clock.defaultValue())
+  realTime
 )

@@ -37,7 +37,7 @@ describe("a node", () => {
     if (second.connection.peer !== undefined) {
       second.connection.peer = { ...second.connection.peer, incarnation: 3 }
     }
-    const incarnations = () => connections.met.map(({ id, incarnation }) => `${id}${incarnation}`).sort()
+    const incarnations = () => connections.peers.map(({ id, incarnation }) => `${id}${incarnation}`).sort()
     assert.deepStrictEqual(incarnations(), ["a3", "b1"])
     connections.dismiss(second.connection)
     assert.isUndefined(connections.get("a"))
@@ -66,7 +66,7 @@ describe("a node", () => {
     assert.deepStrictEqual([again.rejection, left], [undefined, ["first"]])
     connections.dismiss(first.connection)
     assert.strictEqual(connections.client(clientName("c")), again.connection)
-    assert.deepStrictEqual(connections.met.map(({ id }) => id), ["c"])
+    assert.deepStrictEqual(connections.peers.map(({ id }) => id), ["c"])
 
     connections.dismiss(again.connection)
     assert.isUndefined(connections.client(clientName("c")))
