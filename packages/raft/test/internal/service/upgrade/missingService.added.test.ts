@@ -3,9 +3,10 @@ import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { Locks, Raft, Replicated, ReplicatedRef } from "effect-raft"
+import * as VirtualTime from "../../../../../../test/fixtures/VirtualTime.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 
-const virtualTime = Layer.merge(RunningClock.layer, Logger.layer([]))
+const virtualTime = Layer.merge(Layer.provideMerge(RunningClock.layer, VirtualTime.layer), Logger.layer([]))
 
 const definition = { state: Schema.Int, commands: { Add: Replicated.command({}) }, queries: {} }
 class Existing extends Replicated.Service<Existing>()("test/Existing", definition) {}

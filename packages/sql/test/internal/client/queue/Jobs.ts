@@ -6,9 +6,10 @@ import { RunningClock } from "@effect-raft/testing"
 import { Effect, Layer, Schema } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
+import * as VirtualTime from "../../../../../../test/fixtures/VirtualTime.ts"
 
 export const frozenMember = Layer.provideMerge(SqlQueue.layer(), RaftNode.layerMemory([Sql.service()]))
-export const member = Layer.provideMerge(frozenMember, RunningClock.layer)
+export const member = Layer.provideMerge(frozenMember, Layer.provideMerge(RunningClock.layer, VirtualTime.layer))
 
 export const queueOf = (name: string) => PersistedQueue.make({ name, schema: Schema.Number })
 export const queue = queueOf("jobs")
