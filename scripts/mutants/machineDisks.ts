@@ -165,7 +165,7 @@ export const machineDisks: ReadonlyArray<Row> = [
     find: "index < upTo ? reset : Effect.void",
     replace: "Effect.succeed([index, reset])",
     removes: "resets a disk that looks older than the snapshot that it has restored",
-    test: restarts
+    test: "packages/raft/test/internal/disk/diskMachine.rebuild.test.ts"
   },
   {
     name: "skipped-wake-is-forgotten",
@@ -173,6 +173,6 @@ export const machineDisks: ReadonlyArray<Row> = [
     find: "void storedTimers.markSkipped()",
     replace: "undefined",
     removes: "stops using a reset disk that had skipped a `wake`",
-    test: restarts
+    test: "packages/raft/test/internal/commands/apply/sessionStateMachine.test.ts"
   }
 ]

@@ -29,7 +29,10 @@ const start = Effect.fnUntraced(function*(position: Position, own = fiveEntries,
   disk.journal.push({ ...disk.content, position })
   const stored = new StoredMachine("the bank", Bank.machineOf(disk, options))
   yield* bind(stored, own)
-  const now = { last: Log.lastPosition(own), outcomeOf: (_: Position): State.Outcome => "InProgress" }
+  const now: { last: Position; outcomeOf: (entry: Position) => State.Outcome } = {
+    last: Log.lastPosition(own),
+    outcomeOf: () => "InProgress"
+  }
   const membership = Log.membership(own)
   yield* Effect.forkChild(
     stored.confirm({

@@ -5,11 +5,12 @@ import * as StateMachine from "effect-raft/StateMachine"
 import { EngineClock } from "../../../../src/internal/clocks/engineClock.ts"
 import { SessionStateMachine } from "../../../../src/internal/commands/apply/sessionStateMachine.ts"
 import { type EntryMetadata, join, rowOf } from "../../../../src/internal/commands/entryFormat.ts"
+import type { StoredTimers } from "../../../../src/internal/commands/services/hostedMachine.ts"
 import { SessionTable } from "../../../../src/internal/commands/sessions/sessionTable.ts"
 import { noForwarding } from "../../../fixtures/NoForwarding.ts"
 
 /** A state with an overdue timed change that takes effect once all members support it. */
-const make = Effect.clockWith((clock) =>
+const makeWith = (storedTimers?: StoredTimers) => Effect.clockWith((clock) =>
   Effect.sync(() => {
     const done: Array<string> = []
     const machine = {
@@ -30,7 +31,8 @@ const make = Effect.clockWith((clock) =>
       forwarding: noForwarding,
       queryTime: { advance: () => {}, now: 0, setDue: () => {} },
       clock: new EngineClock(clock),
-      context: Context.empty()
+      context: Context.empty(),
+      storedTimers
     })
     const apply = (first: number, metadata: ReadonlyArray<EntryMetadata>) => {
       const { bytes, ends } = join(metadata.map(rowOf))
@@ -39,6 +41,22 @@ const make = Effect.clockWith((clock) =>
     return { apply, sessionMachine, done }
   })
 )
+
+const make = makeWith()
+
+it.effect("a timed change that the disk contains is skipped, and marked as skipped", () =>
+  Effect.gen(function*() {
+    let skipped = 0
+    const { apply, done } = yield* makeWith({
+      beforeBatch: Effect.void,
+      contains: ({ index }) => index <= 1.5,
+      markSkipped: () => void skipped++
+    })
+    yield* apply(1, [{ agreed: ["due"] }])
+    yield* apply(2, [{ time: 5 }])
+    yield* apply(3, [{ time: 6 }])
+    assert.deepStrictEqual({ done, skipped }, { done: ["change"], skipped: 1 })
+  }))
 
 it.effect("a newly enabled timed change is applied at the same position for any batch size", () =>
   Effect.gen(function*() {
