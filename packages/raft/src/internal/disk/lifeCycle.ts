@@ -21,7 +21,9 @@ export type History =
     readonly raft: DiskHistory.Node
     readonly hasSkipped: boolean
   }
-  /** The log cannot confirm the change. The next call resets the disk, unless it restores a snapshot that ends with it. */
+  /**
+   * The log cannot confirm the change. The next call resets the disk, unless it restores a snapshot that ends with it.
+   */
   | { readonly _tag: "Suspect"; readonly position: LogPosition; readonly hasSkipped: boolean }
   /** A suspect disk had skipped changes. Only a restore or a restart brings them back. */
   | { readonly _tag: "NeedsRestore" }
