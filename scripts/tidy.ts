@@ -1,6 +1,6 @@
 /**
- * Project-specific lint checks: the sizes of files, functions and comments, names, vocabulary, direct use of time and
- * randomness, casts that suppress type errors, citations, and the rules in `checks`.
+ * The lint checks that `.oxlintrc.json` cannot express: names, vocabulary, the length of comments, the purity of the
+ * engine, citations, a few forms that oxlint's own rules miss, and the rules in `checks`.
  *
  * Each check is a row in `rules`: the files that it applies to, and a function that finds the violations in one file.
  */
@@ -17,9 +17,6 @@ import { tuplesOfNames } from "./checks/tuples.ts"
 import { findRetiredWords } from "./checks/vocabulary.ts"
 import { engine, engineFile } from "./layers.ts"
 import * as Wrap from "./wrap.ts"
-
-const maxFileLines = 600
-const maxFunctionLines = 70
 
 /** File and folder names that do not describe their contents. */
 const genericNames = ["utils", "util", "common", "helpers", "helper", "types", "misc"]
@@ -61,24 +58,6 @@ export const tidy = (sources: Sources): ReadonlyArray<Violation> => {
   ]
 }
 
-const fileLength = ({ text }: Module): ReadonlyArray<Line> => {
-  const lines = countLines(text)
-  return lines > maxFileLines ? [[1, `the file has ${lines} lines (maximum ${maxFileLines})`]] : []
-}
-
-const functionLengths = (module: Module): ReadonlyArray<Line> => {
-  const found: Array<Line> = []
-  const measure = ({ end, start }: ESTree.Span) => {
-    const first = module.lineAt(start)
-    const lines = module.lineAt(end) - first + 1
-    if (lines > maxFunctionLines) {
-      found.push([first, `the function has ${lines} lines (maximum ${maxFunctionLines})`])
-    }
-  }
-  visit(module, { FunctionDeclaration: measure, FunctionExpression: measure, ArrowFunctionExpression: measure })
-  return found
-}
-
 const genericName = ({ file }: Module): ReadonlyArray<Line> =>
   file
     .split("/")
@@ -86,29 +65,16 @@ const genericName = ({ file }: Module): ReadonlyArray<Line> =>
     .filter((part) => genericNames.includes(part.toLowerCase()))
     .map((part) => [1, `the name ${part} is too generic: name it after its contents`])
 
-/** Finds casts and comments that suppress type errors. */
-const typeSuppressions = (module: Module): ReadonlyArray<Line> => {
+const castsThroughUnknown = (module: Module): ReadonlyArray<Line> => {
   const found: Array<Line> = []
-  const cast = ({ expression, start, typeAnnotation }: ESTree.TSAsExpression | ESTree.TSTypeAssertion) => {
-    const line = module.lineAt(start)
-    if (typeAnnotation.type === "TSAnyKeyword") found.push([line, "a cast to any bypasses the type checker"])
+  const cast = ({ expression, start }: ESTree.TSAsExpression | ESTree.TSTypeAssertion) => {
     if (expression.type === "TSAsExpression" && expression.typeAnnotation.type === "TSUnknownKeyword") {
-      found.push([line, "a cast through unknown bypasses the type checker"])
+      found.push([module.lineAt(start), "a cast through unknown bypasses the type checker"])
     }
   }
   visit(module, { TSAsExpression: cast, TSTypeAssertion: cast })
-  for (const { line, text } of module.comments) {
-    const directive = /@ts-(?:ignore|expect-error|nocheck)/.exec(text)?.[0]
-    if (directive !== undefined) found.push([line, `${directive} bypasses the type checker`])
-  }
   return found
 }
-
-const todoComments = ({ comments }: Module): ReadonlyArray<Line> =>
-  comments.flatMap(({ line, text }) => {
-    const word = /\b(?:TODO|FIXME|XXX)\b/.exec(text)?.[0]
-    return word === undefined ? [] : [[line, `${word}: resolve it, or move it to the issue tracker`] as const]
-  })
 
 const retiredWords = ({ comments }: Module): ReadonlyArray<Line> =>
   comments.flatMap(({ line, text }) =>
@@ -122,7 +88,7 @@ const longComments = (module: Module): ReadonlyArray<Line> =>
     `the comment exceeds ${Wrap.maxColumns} columns: run pnpm fix`
   ])
 
-/** Finds skipped and focused tests. */
+/** Finds skipped and focused tests. oxlint does not recognize forms such as `it.effect.only`. */
 const skippedTests = (module: Module): ReadonlyArray<Line> => {
   const found: Array<Line> = []
   visit(module, {
@@ -137,26 +103,13 @@ const skippedTests = (module: Module): ReadonlyArray<Line> => {
   return found
 }
 
-/** Time and random numbers must come from Effect's `Clock` and `Random`, so that a simulation can control them. */
-const directTimeOrRandom = (module: Module): ReadonlyArray<Line> => {
-  const forbidden = ["Date.now", "performance.now", "Math.random"]
-  const timers = ["setTimeout", "setInterval", "setImmediate"]
-  const advice = "use Effect's Clock or Random"
+/** The time must come from Effect's `Clock`. oxlint cannot tell `new Date()` from `new Date(millis)`. */
+const currentDate = (module: Module): ReadonlyArray<Line> => {
   const found: Array<Line> = []
   visit(module, {
-    MemberExpression: ({ computed, object, property, start }: ESTree.MemberExpression) => {
-      if (computed || object.type !== "Identifier") return
-      const name = `${object.name}.${property.name}`
-      const timer = object.name === "globalThis" && timers.includes(property.name)
-      if (forbidden.includes(name) || timer) found.push([module.lineAt(start), `uses ${name}: ${advice}`])
-    },
-    CallExpression: ({ callee, start }) => {
-      if (callee.type !== "Identifier" || !timers.includes(callee.name)) return
-      found.push([module.lineAt(start), `uses ${callee.name}: ${advice}`])
-    },
     NewExpression: ({ arguments: args, callee, start }) => {
       if (callee.type !== "Identifier" || callee.name !== "Date" || args.length > 0) return
-      found.push([module.lineAt(start), `uses new Date(): ${advice}`])
+      found.push([module.lineAt(start), "uses new Date(): use Effect's Clock"])
     }
   })
   return found
@@ -169,7 +122,7 @@ const impure = (module: Module): ReadonlyArray<Line> => {
     found.push([module.lineAt(start), `${what} is not allowed in the engine, which must be pure`])
   }
   const global = (node: ESTree.Expression | ESTree.Super) => {
-    if (node.type === "Identifier" && ["Date", "console"].includes(node.name)) violation(node.name)(node)
+    if (node.type === "Identifier" && node.name === "Date") violation(node.name)(node)
   }
   const asynchronous = (node: ESTree.Function | ESTree.ArrowFunctionExpression) => {
     if (node.async) violation("async")(node)
@@ -183,7 +136,6 @@ const impure = (module: Module): ReadonlyArray<Line> => {
     ArrowFunctionExpression: asynchronous,
     ClassDeclaration: violation("a class"),
     ClassExpression: violation("a class"),
-    TSAnyKeyword: violation("any"),
     ...(mayThrow.includes(nameOf(module.file)) ? {} : { ThrowStatement: violation("throw") })
   })
   return found
@@ -195,17 +147,14 @@ const citations = ({ lineAt, text }: Module): ReadonlyArray<Line> =>
     .map(({ 1: section, index }) => [lineAt(index), `§${section} is not a section of the dissertation`])
 
 const rules: ReadonlyArray<Rule> = [
-  { files: nonTestSources, find: fileLength },
-  { files: nonTestSources, find: functionLengths },
   { files: nonTestSources, find: tuplesOfNames },
   { files: everything, find: genericName },
-  { files: everything, find: typeSuppressions },
-  { files: everything, find: todoComments },
+  { files: everything, find: castsThroughUnknown },
   { files: everything, find: longComments },
   { files: everything, find: retiredWords },
   { files: tests, find: skippedTests },
   { files: testsAndFixtures, find: bypassedKit },
-  { files: packageSources, find: directTimeOrRandom },
+  { files: packageSources, find: currentDate },
   { files: packageSources, find: moduleState },
   { files: engineFiles, find: impure },
   { files: /^packages\//, find: citations }
@@ -242,7 +191,5 @@ const retiredWordsInMarkdown = (sources: Sources): ReadonlyArray<Violation> =>
 const visit = ({ program }: Module, visitor: VisitorObject): void => new Visitor(visitor).visit(program)
 
 const nameOf = (file: string): string => basename(file, ".ts")
-
-const countLines = (text: string): number => text.split("\n").length - (text.endsWith("\n") ? 1 : 0)
 
 if (import.meta.main) report("tidy", tidy(readSources(join(import.meta.dirname, ".."))))

@@ -6,7 +6,6 @@ const violations = (files: Readonly<Record<string, string>>): ReadonlyArray<stri
   tidy(new Map(Object.entries(files))).map(({ file, line, message }) => `${file}:${line}: ${message}`)
 
 const log = "packages/raft/src/engine/data/Log.ts"
-const lines = (count: number) => "\n".repeat(count)
 
 describe("tidy", () => {
   it("accepts a correct file", () => {
@@ -15,21 +14,6 @@ describe("tidy", () => {
         [log]: "/** Up to date (§3.6.1). */\nexport const last = (log: ReadonlyArray<number>) => log.at(-1)\n"
       }),
       []
-    )
-  })
-
-  it("rejects source files and functions that are too long, but no page", () => {
-    assert.deepStrictEqual(
-      violations({
-        "packages/storage/src/FileStorage.ts": lines(601),
-        [log]: `// §3.5\nexport const long = () => {${lines(70)}}\nexport const short = () => {${lines(69)}}`,
-        "README.md": lines(1000),
-        "docs/guide/new.md": "word\n".repeat(10_000)
-      }),
-      [
-        "packages/storage/src/FileStorage.ts:1: the file has 601 lines (maximum 600)",
-        `${log}:2: the function has 71 lines (maximum 70)`
-      ]
     )
   })
 
@@ -103,16 +87,13 @@ describe("tidy", () => {
       "export const now = () => new Date(0)",
       "export const later = async () => 1",
       "export class Log {}",
-      "export const anything = (x: any) => console.log(x)",
       "export const stop = () => { throw new Error() }"
     ]
     assert.deepStrictEqual(violations({ [log]: text.join("\n") }), [
       `${log}:1: Date is not allowed in the engine, which must be pure`,
       `${log}:2: async is not allowed in the engine, which must be pure`,
       `${log}:3: a class is not allowed in the engine, which must be pure`,
-      `${log}:4: any is not allowed in the engine, which must be pure`,
-      `${log}:4: console is not allowed in the engine, which must be pure`,
-      `${log}:5: throw is not allowed in the engine, which must be pure`
+      `${log}:4: throw is not allowed in the engine, which must be pure`
     ])
   })
 
@@ -125,31 +106,23 @@ describe("tidy", () => {
     )
   })
 
-  it("rejects direct use of time and randomness, in packages only", () => {
-    const text = "export const jitter = () => setTimeout(() => Date.now() + Math.random(), 1)"
-    const found = (what: string) => `packages/transport/src/Tcp.ts:1: uses ${what}: use Effect's Clock or Random`
-    assert.sameMembers(
-      [...violations({ "packages/transport/src/Tcp.ts": text, "test/bench/throughput.ts": text })],
-      [found("setTimeout"), found("Date.now"), found("Math.random")]
-    )
-  })
-
-  it("rejects casts and comments that suppress type errors, including in tests", () => {
-    const text = ["export const a = 1 as any", "export const b = a as unknown as string", "// @ts-ignore", "b()"]
-    assert.deepStrictEqual(violations({ "packages/raft/test/a.test.ts": text.join("\n") }), [
-      "packages/raft/test/a.test.ts:1: a cast to any bypasses the type checker",
-      "packages/raft/test/a.test.ts:2: a cast through unknown bypasses the type checker",
-      "packages/raft/test/a.test.ts:3: @ts-ignore bypasses the type checker"
+  it("rejects the current date, in packages only", () => {
+    const text = "export const dates = () => [new Date(), new Date(0)]"
+    assert.deepStrictEqual(violations({ "packages/transport/src/Tcp.ts": text, "test/bench/throughput.ts": text }), [
+      "packages/transport/src/Tcp.ts:1: uses new Date(): use Effect's Clock"
     ])
   })
 
-  it("rejects TODO comments and focused tests", () => {
+  it("rejects casts through unknown, including in tests", () => {
+    assert.deepStrictEqual(violations({ "packages/raft/test/a.test.ts": "export const b = a as unknown as string" }), [
+      "packages/raft/test/a.test.ts:1: a cast through unknown bypasses the type checker"
+    ])
+  })
+
+  it("rejects focused tests", () => {
     assert.deepStrictEqual(
-      violations({ "test/a.test.ts": "// TODO: later\nit.effect.only(\"a\", run)\nit.skipIf(slow)(\"b\", run)" }),
-      [
-        "test/a.test.ts:1: TODO: resolve it, or move it to the issue tracker",
-        "test/a.test.ts:2: it.effect.only skips tests"
-      ]
+      violations({ "test/a.test.ts": "it.effect.only(\"a\", run)\nit.skipIf(slow)(\"b\", run)" }),
+      ["test/a.test.ts:1: it.effect.only skips tests"]
     )
   })
 

@@ -16,6 +16,7 @@ import { runQueries, stateOf } from "./observations.ts"
 declare const globalThis: { readonly setTimeout: (run: () => void, millis: number) => unknown }
 
 /** Promises follow real time, and not the test's `Clock`. The timer is read now, before a test can install a fake. */
+// oxlint-disable-next-line no-restricted-properties
 const { setTimeout: realTimer } = globalThis
 
 const pause = (millis: number) => Effect.callback<void>((resume) => void realTimer(() => resume(Effect.void), millis))
