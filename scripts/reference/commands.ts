@@ -31,7 +31,7 @@ const formsOf = (row: Row): ReadonlyArray<Row> => {
   if (usage !== "`backup <directory> [<file>]`") return [row]
   const without = (names: RegExp) => flags.split(", ").filter((flag) => !names.test(flag)).join(", ")
   return [
-    ["`backup <file>`", "Back up a running cluster", without(/--snapshot-url|--allow-diverged/)],
+    ["`backup <file>`", "Back up a running cluster", without(/--snapshot-url|--allow-diverged|--allow-stale/)],
     ["`backup <directory> <file>`", "Back up a node's data directory", without(/--from/)]
   ]
 }

@@ -29,7 +29,13 @@ const trustOf = ({ isDiverged, suspectUpTo = 0 }: Report, index = Number.POSITIV
   isDiverged || index <= suspectUpTo ? { mayBeDiverged: true } as const : undefined
 
 const backUp = (report: Report, index: number, path: string, file: string): string =>
-  run("backup", path, file, ...trustOf(report, index) ? ["--allow-diverged"] : [])
+  run(
+    "backup",
+    path,
+    file,
+    ...trustOf(report, index) ? ["--allow-diverged"] : [],
+    ...path === report.directory && index < endOfLog(report) ? ["--allow-stale"] : []
+  )
 
 /** The log is a source only if the node can start on it. */
 const ofLog = (report: Report, databases: ReadonlyArray<Examined>): ReadonlyArray<Source> => {
