@@ -19,6 +19,7 @@ import { rehearsals } from "./rehearsals.ts"
 import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
 import { seal } from "./seal.ts"
+import { settings } from "./settings.ts"
 import { shutdown } from "./shutdown.ts"
 import { silentLosses } from "./silentLosses.ts"
 import { sql } from "./sql.ts"
@@ -38,6 +39,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...memberships,
   ...autoMembership,
   ...identity,
+  ...settings,
   ...exactlyOnce,
   ...outcomes,
   ...durability,

@@ -157,16 +157,20 @@ it.effect("gives each build of a custom state machine its own state", () =>
     for (const _ of [1, 2]) assert.strictEqual(yield* Effect.provide(twice, inMemory), 2)
   }))
 
+it.effect.each<[string, Layer.Layer<never, unknown>]>([
+  ["Storage", MemoryStorage.layer],
+  ["NodeSettings", Layer.provide(RaftNode.layerSettings({ directory: "unused" }), environment({}))]
+])("layerMemory does not start with a provided %s", ([name, provided]) =>
+  Effect.gen(function*() {
+    const exit = yield* Effect.exit(warningsOf(Layer.provide(RaftNode.layerMemory([]), provided)))
+    assert.match(String(exit), new RegExp(`^Failure.*ignores the ${name}.*RaftNode.serve`))
+  }))
+
 describe("a layer that a node ignores causes a warning", () => {
   const memory = RaftNode.layerMemory([])
   const simulated = RaftNode.layerSimulated([])({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } })
 
   it.effect.each<[string, Layer.Layer<never, unknown>, RegExp]>([
-    [
-      "layerMemory, Storage",
-      Layer.provide(memory, MemoryStorage.layer),
-      /ignores the Storage.*loses its data.*RaftNode.serve/
-    ],
     ["layerMemory, Transport", Layer.provide(memory, transport), /ignores the Transport.*RaftNode.serve/],
     [
       "layerTest, Storage",
@@ -179,7 +183,6 @@ describe("a layer that a node ignores causes a warning", () => {
       Layer.provide(simulated, [counter, RaftNode.layerTest]),
       /ignores the StateMachine/
     ],
-    ["layerMemory, NodeSettings", Layer.provide(memory, RaftNode.layerTest), /ignores the NodeSettings/],
     ["serve, StateMachine", Layer.provide(inTest, counter), /ignores the StateMachine/]
   ])("%s", ([, layer, warning]) => Effect.map(warningsOf(layer), (lines) => assert.match(lines, warning)))
 

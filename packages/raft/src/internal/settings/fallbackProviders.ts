@@ -13,7 +13,7 @@ export type Load = (path: ConfigProvider.Path) => Effect.Effect<ConfigProvider.N
 const absent = ["EFFECT_RAFT_ABSENT"]
 
 /** A provider may reject a path that it does not know, which must not stop a node. */
-export const lenient = (provider: ConfigProvider.ConfigProvider): Load => (path) =>
+const lenient = (provider: ConfigProvider.ConfigProvider): Load => (path) =>
   Effect.catchCause(Effect.suspend(() => provider.load(path)), () => Effect.undefined)
 
 /** Loads `path` from the provider at `position` alone, and counts the providers that were asked. */

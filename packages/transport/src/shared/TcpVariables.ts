@@ -1,0 +1,2 @@
+/** The `RAFT_TCP_*` variables, for `@effect-raft/node`. */
+export { names } from "../internal/envConfig.ts"

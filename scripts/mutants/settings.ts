@@ -1,0 +1,21 @@
+/** Mutants of the rules that keep a node from running with other settings than it was given. */
+import type { Row } from "./Mutant.ts"
+
+export const settings: ReadonlyArray<Row> = [
+  {
+    name: "typo-in-a-fallback-provider-is-ignored",
+    file: "raft/Environment.ts",
+    find: "[load, ...yield* FallbackProviders.of(provider)]",
+    replace: "[load]",
+    removes: "checks the variables of each combined provider",
+    test: "packages/raft/test/Environment.test.ts"
+  },
+  {
+    name: "node-starts-empty-beside-its-former-directory",
+    file: "node/formerDirectory.ts",
+    find: "!OtherLogs.existIn(former, node)",
+    replace: "true",
+    removes: "refuses a formerly ignored `RAFT_DIRECTORY` that would hide the log",
+    test: "packages/node/test/RaftNode.serve.system.test.ts"
+  }
+]
