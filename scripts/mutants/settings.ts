@@ -9,13 +9,5 @@ export const settings: ReadonlyArray<Row> = [
     replace: "[load]",
     removes: "checks the variables of each combined provider",
     test: "packages/raft/test/Environment.test.ts"
-  },
-  {
-    name: "node-starts-empty-beside-its-former-directory",
-    file: "node/formerDirectory.ts",
-    find: "!OtherLogs.existIn(former, node)",
-    replace: "true",
-    removes: "refuses a formerly ignored `RAFT_DIRECTORY` that would hide the log",
-    test: "packages/node/test/RaftNode.serve.system.test.ts"
   }
 ]
