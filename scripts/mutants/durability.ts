@@ -3,6 +3,14 @@ import type { Row } from "./Mutant.ts"
 
 export const durability: ReadonlyArray<Row> = [
   {
+    name: "clean-stop-leaves-the-log-unsealed",
+    file: "storage/writeAheadLog.ts",
+    find: "wal.nextSequence === since ?",
+    replace: "wal.nextSequence >= since ?",
+    removes: "reports corruption of the last write after a clean stop",
+    test: "packages/storage/test/FileStorage.test.ts"
+  },
+  {
     name: "message-leaves-before-its-write",
     file: "raft/messageSender.ts",
     find: "<= persisted",

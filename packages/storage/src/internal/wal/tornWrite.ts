@@ -7,7 +7,7 @@
  * checksum in a fully written batch means corruption.
  *
  * Corruption is mistaken for a torn write in two cases: the batch's data includes a sector of zeros, or the last
- * trailer is itself corrupt.
+ * trailer is itself corrupt. A clean stop therefore ends the log with an empty batch (`WriteAheadLog.seal`).
  */
 import type { Reach } from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"

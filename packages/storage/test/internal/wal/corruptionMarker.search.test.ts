@@ -43,7 +43,8 @@ const filled = Effect.gen(function*() {
     }
   }
   assert.isAbove(disk.names.length, 2)
-  assert.strictEqual(count, written.length)
+  // The seal follows the writes.
+  assert.strictEqual(count, written.length + 1)
   return { disk, records }
 })
 
