@@ -39,6 +39,14 @@ export const identity: ReadonlyArray<Row> = [
     removes: "accepts leaders and candidates only from its own cluster"
   },
   {
+    name: "bootstraps-without-a-silent-member",
+    file: "raft/Election.ts",
+    find: " && !Bootstrap.needsAllMembers(state)",
+    replace: "",
+    removes: "creates a cluster only once every initial member agrees",
+    test: "packages/node/test/internal/startup.test.ts"
+  },
+  {
     name: "bootstraps-despite-a-cluster",
     file: "raft/Election.ts",
     find: "\n    && !Bootstrap.belongsElsewhere(state)\n",

@@ -42,6 +42,30 @@ it.effect("a node that has been added logs the progress of its snapshot, and the
     assert.match(lastWait(), /snapshot; it has lost its leader/)
   }))
 
+it.effect("empty nodes create no cluster without an initial member, and say for whom they wait", () =>
+  Effect.gen(function*() {
+    const lines: Array<string> = []
+    const network = Layer.succeed(MemoryNetwork.MemoryNetwork, MemoryNetwork.make())
+    const members = ["n1", "n2", "n3"].map((id) => ({ id, address: `${id}:1` }))
+    const start = (id: string) =>
+      Startup.layer(Hosts.ofServices([]), {
+        node: { id, bootstrap: { members } },
+        layers: Layer.merge(Layer.fresh(MemoryStorage.layer), Layer.provide(MemoryNetwork.layerTransport, network)),
+        deployment: { database: ":memory:", peers: undefined, address: `${id}:1`, directory: id }
+      }).pipe(Layer.provide(Logs.into(lines)), Layer.build, Effect.forkScoped)
+    const nodes = [yield* start("n2"), yield* start("n3")]
+    yield* TestClock.adjust("20 seconds")
+    for (const node of nodes) assert.isUndefined(node.pollUnsafe())
+    for (const id of ["n2", "n3"]) {
+      const line = lines.findLast((line) => line.startsWith(`${id} is waiting`)) ?? ""
+      assert.include(line, `to start: ${id} creates a cluster only once every initial member agrees, and waits for n1`)
+    }
+
+    nodes.push(yield* start("n1"))
+    yield* TestClock.adjust("5 seconds")
+    for (const node of nodes) assert.strictEqual(node.pollUnsafe()?._tag, "Success")
+  }))
+
 it.effect("the fiber that calls Raft.ready runs as long as the node, so that its promise about stale queries holds", () =>
   Effect.gen(function*() {
     let caller: Fiber.Fiber<unknown, unknown> | undefined

@@ -201,10 +201,15 @@ const withoutLeader = (state: State): ReadonlyArray<string> => {
   }
   const phase = role._tag === "Candidate" ? "is a candidate" : "is in pre-vote"
   const denials = role.refused.map(({ at, from }) => `${from} denied its vote ${ago(state, at)} ms ago`)
+  const needsAll = role._tag === "PreCandidate" && Bootstrap.needsAllMembers(state)
   const silent = Membership.others(membership, id).filter((other) =>
-    Membership.isVoter(membership, other) && !role.granted.includes(other)
+    (needsAll || Membership.isVoter(membership, other)) && !role.granted.includes(other)
     && !role.refused.some((each) => each.from === other)
   )
+  if (needsAll) {
+    const awaited = silent.length === 0 ? "" : `, and waits for ${silent.join(", ")}`
+    return [`${id} creates a cluster only once every initial member agrees${awaited}`, ...denials]
+  }
   return [
     ...removal(state),
     `${id} ${phase} in term ${state.term}. It needs a quorum of ${Describe.members(membership)}`,
