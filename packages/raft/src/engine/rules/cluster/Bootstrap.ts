@@ -6,8 +6,8 @@
  * and abandons the election if any of them rejects the pre-vote. A node does so if it has seen an existing cluster
  * or has different initial members.
  *
- * With `needsAllFounders`, a silent member prevents the bootstrap too. Otherwise, a quorum of new nodes that cannot reach
- * any existing member can bootstrap a second cluster. The cluster IDs then keep the two clusters separate.
+ * With `needsAllFounders`, a silent member prevents the bootstrap too. Otherwise, a quorum of new nodes that cannot
+ * reach any existing member can bootstrap a second cluster. The cluster IDs then keep the two clusters separate.
  */
 import type { Receive } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -21,7 +21,9 @@ import { confirmedOrigin, identityOf, isEmpty, rewriteBoundary } from "./Cluster
 /** Whether winning an election would bootstrap a cluster, so that the bootstrap checks apply. */
 export const isBootstrapping = (state: State): boolean => identityOf(state).drawn > 0 && isEmpty(state)
 
-/** Whether this node bootstraps only once every initial member agrees, because a silent one may have a cluster's data. */
+/**
+ * Whether this node bootstraps only once every initial member agrees, because a silent one may have a cluster's data.
+ */
 export const needsAllMembers = (state: State): boolean =>
   state.settings.needsAllFounders === true && isBootstrapping(state)
 
