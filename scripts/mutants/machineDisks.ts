@@ -149,5 +149,13 @@ export const machineDisks: ReadonlyArray<Row> = [
     replace: "",
     removes: "resets a disk whose last command has the index of the snapshot's, but another term",
     test: safeguards
+  },
+  {
+    name: "lost-position-is-accepted",
+    file: "raft/positionCheck.ts",
+    find: "found.index === given.index",
+    replace: "true",
+    removes: "stops a node whose state machine has not stored its position",
+    test: "packages/raft/test/internal/disk/diskMachine.test.ts"
   }
 ]

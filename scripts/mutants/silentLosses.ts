@@ -14,6 +14,21 @@ export const silentLosses: ReadonlyArray<Row> = [
     test: "packages/raft/test/internal/service/definition/timeOptions.test.ts"
   },
   {
+    name: "asynchronous-commands-overlap",
+    file: "raft/replies.ts",
+    find: "if (Unfinished.is(reply)) return Effect.flatMap(Unfinished.finish(reply), resume)",
+    replace: "",
+    removes: "finishes a promise or an effect from `apply` before the next command",
+    test: "packages/raft/test/StateMachine.test.ts"
+  },
+  {
+    name: "mistaken-machine-starts",
+    file: "raft/customMachine.ts",
+    find: "Mistakes.find(given)",
+    replace: "undefined",
+    removes: "refuses a state machine with a malformed `disk`, or with timers that cannot run"
+  },
+  {
     name: "merged-keys-are-restored",
     file: "raft/streamingDecoder.ts",
     find: "source.mergedKeys ??= { description }",

@@ -5,7 +5,7 @@ import { TestCluster } from "@effect-raft/testing"
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { MemoryStorage, Raft } from "effect-raft"
-import type { Storage } from "effect-raft/Storage"
+import { Storage } from "effect-raft/Storage"
 import type { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import * as Logs from "../../../test/fixtures/Logs.ts"
@@ -62,12 +62,19 @@ it.effect("refuses a state machine that another node runs", () =>
     assert.include(String(exit), "already runs this StateMachine")
   }))
 
-it.effect("warns about a state machine that an earlier node has run", () =>
+it.effect("refuses a state machine that an earlier node has run, unless that node has failed to start", () =>
   Effect.gen(function*() {
     const machine = Layer.succeedContext(yield* Layer.build(counter))
     const layer = Layer.provide(RaftNode.serveStateMachine, [machine, RaftNode.layerTest])
-    assert.notInclude(yield* warningsOf(layer), "an earlier node")
-    assert.include(yield* warningsOf(layer), "an earlier node")
+    const open = () => Effect.die("locked")
+    const locked = Layer.effect(
+      Storage,
+      Effect.map(MemoryStorage.make(MemoryStorage.makeDisk()), (all) => ({ ...all, open }))
+    )
+    const failing = Layer.provide(RaftNode.serveStateMachine, [machine, RaftNode.layerTest, locked])
+    assert.include(String(yield* Effect.exit(Effect.provide(count, failing))), "locked")
+    assert.strictEqual(yield* Effect.provide(count, layer), 1)
+    assert.include(String(yield* Effect.exit(Effect.provide(count, layer))), "an earlier node")
   }))
 
 const onDisk = <A, E>(layer: Layer.Layer<A, E, Layer.Services<typeof node>>, disk: MemoryStorage.MemoryDisk) =>

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Cause, Effect, Exit, Ref, Stream } from "effect"
+import { Cause, Effect, Exit, Iterable, Ref, Stream } from "effect"
 import { StateMachine } from "effect-raft"
 
 const commands = (...values: ReadonlyArray<number>) =>
@@ -60,6 +60,45 @@ describe("make", () => {
       assert.deepStrictEqual([yield* machine.apply(commands(1, 0, 2)), seen], [[1, unsupported], [1]])
     }))
 
+  const later = {
+    promise: (run: () => unknown) => Promise.resolve().then(run),
+    effect: (run: () => unknown) => Effect.map(Effect.yieldNow, run)
+  }
+
+  it.effect.each(["promise", "effect"] as const)(
+    "finishes each %s before the next command",
+    (form) =>
+      Effect.gen(function*() {
+        let sum = 0
+        const unsupported = new StateMachine.CommandUnsupported({ detail: "upgrade" })
+        const apply = ({ payload: [value] }: StateMachine.Command) => {
+          const before = sum
+          return later[form](() => value === 0 ? unsupported : sum = before + value!)
+        }
+        const machine = StateMachine.make({ apply, read: () => {} })
+        assert.deepStrictEqual([yield* machine.apply(commands(1, 2, 0, 4)), sum], [[1, 3, unsupported], 3])
+      })
+  )
+
+  it.effect("dies if the promise or the effect of a command fails, but passes on an exit", () =>
+    Effect.gen(function*() {
+      const outcomeOf = (apply: () => unknown) =>
+        Effect.exit(StateMachine.make({ apply, read() {} }).apply(commands(1)))
+      assert.deepStrictEqual(yield* outcomeOf(() => Promise.reject("no room")), Exit.die("no room"))
+      assert.deepStrictEqual(yield* outcomeOf(() => Effect.failSync(() => "no room")), Exit.die("no room"))
+      assert.deepStrictEqual(yield* outcomeOf(() => Exit.fail("taken")), Exit.succeed([Exit.fail("taken")]))
+    }))
+
+  it.effect("finishes the promise or the effect of a batch", () =>
+    Effect.gen(function*() {
+      for (const apply of [async () => [1], () => Effect.sync(() => [1]), () => Effect.succeed([1])]) {
+        assert.deepStrictEqual(yield* StateMachine.makeBatched({ apply, read() {} }).apply(commands(1)), [1])
+      }
+    }))
+
+  it("refuses a generator function as `apply`", () =>
+    assert.throws(() => StateMachine.make({ *apply() {}, read() {} }), /`apply` must not be a generator function/))
+
   it.effect("passes the cluster time to a query", () =>
     Effect.gen(function*() {
       const machine = StateMachine.make({ apply: () => {}, read: (_query, applied, now) => [applied, now] })
@@ -74,6 +113,7 @@ describe("the snapshot of make", () => {
   const copied: Record<string, (state: Uint8Array) => () => Uint8Array | Iterable<Uint8Array>> = {
     "the live buffer": (state) => () => state,
     "an array of views": (state) => () => [state.subarray(0, 1), state.subarray(1)],
+    "a lazy iterator": (state) => () => Iterable.map(state, (byte) => Uint8Array.of(byte)),
     "a generator function that refills one chunk": (state) =>
       function*() {
         const chunk = new Uint8Array(1)
@@ -98,22 +138,6 @@ describe("the snapshot of make", () => {
       const stream = yield* machineWith(new Uint8Array(0), () => chunks).snapshot
       assert.isBelow(turns, 20)
       assert.deepStrictEqual(yield* bytesOf(stream), chunks.map(([byte]) => byte))
-    }))
-
-  it.effect("reads any other iterable lazily, and closes it if it is abandoned", () =>
-    Effect.gen(function*() {
-      const events: Array<string> = []
-      function* chunks() {
-        try {
-          for (;;) yield Uint8Array.of(events.push("chunk"))
-        } finally {
-          events.push("closed")
-        }
-      }
-      const stream = yield* machineWith(new Uint8Array(0), () => chunks()).snapshot
-      assert.deepStrictEqual(events, [])
-      yield* Stream.runHead(stream)
-      assert.deepStrictEqual(events, ["chunk", "closed"])
     }))
 
   it.effect.each([

@@ -4,7 +4,6 @@ import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Logger } from "effect"
-import * as Unfinished from "effect-raft/shared/Unfinished"
 import type { StateMachine } from "effect-raft/StateMachine"
 import { commands, correct, mistaken } from "./customMachines.ts"
 
@@ -38,7 +37,10 @@ describe.each(Object.entries(suites))("%s", (_, casesOf) => {
     "names the remedy for a state machine that %s",
     ([, [title, make]]) =>
       Effect.map(failuresOf(casesOf(make).filter(([each]) => each === title)), (failures) => {
-        assert.include(failures.join(), title.startsWith("finishes") ? Unfinished.advice : "must copy the state")
+        assert.include(
+          failures.join(),
+          title.startsWith("finishes") ? "Finish the work in `apply`" : "must copy the state"
+        )
       })
   )
 })

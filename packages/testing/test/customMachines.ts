@@ -8,7 +8,6 @@ const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
 const encode = (text: string) => new TextEncoder().encode(text)
 const overwrite = (bytes: Uint8Array) => void bytes.fill(0)
 const transfer = ({ buffer }: Uint8Array) => void structuredClone(buffer, { transfer: [buffer as ArrayBuffer] })
-const delay = (millis: number) => Effect.runPromise(Effect.sleep(millis))
 
 /** Each half leaves the stack as it was, so a check at only the middle and the end sees no change. */
 export const commands = () => ["pop", "a", "pop", "pop", "b", "c", "pop", "pop"].map(encode)
@@ -173,10 +172,15 @@ export const correct: Record<string, () => Machine> = {
   "awaits a promise inside the effect of `apply`": direct((stack) => ({
     apply: Effect.forEach((command) => Effect.promise(async () => stack.apply(await Promise.resolve(command))))
   })),
-  "blocks a pop with a promise": blocking((word) => Effect.runPromise(Deferred.await(word))),
-  "blocks a pop with an effect": blocking(Deferred.await),
+  "blocks a pop with a wrapped promise": blocking((word) => ({ word: Effect.runPromise(Deferred.await(word)) })),
   "replies with a promise of a finished command": applying((run) => Promise.resolve(run())),
-  "replies with a generator over a copy": applying((run, stack) => (run(), walk([...stack.words]))),
+  "applies after an `await`": applying((run) => Promise.resolve().then(run)),
+  "returns an effect from the `apply` of `make`": applying(Effect.sync),
+  "applies batches in an async function": () => {
+    const functions = functionsOf(new Stack())
+    return StateMachine.makeBatched({ ...functions, apply: async (commands) => commands.map(functions.apply) })
+  },
+  "returns an iterator over its live state": made((stack) => ({ snapshot: () => walk(stack.words) })),
   "replies with its live state": applying((run, stack) => (run(), stack.words)),
   "answers queries with its live state": made((stack) => ({ read: () => stack.words }))
 }
@@ -186,23 +190,17 @@ const lazy = "snapshots the state at the time of the request, excluding later co
 
 /** Each mistake, with the title of a case that must fail. */
 export const mistaken: Record<string, readonly [title: string, make: () => Machine]> = {
-  "applies after an `await`": [late, applying((run) => Promise.resolve().then(run))],
-  "applies after a timer": [late, applying((run) => delay(30).then(run))],
   "applies in a promise that it drops": [late, applying((run) => void Promise.resolve().then(run))],
-  "returns an effect from the `apply` of `make`": [late, applying(Effect.sync)],
-  "returns an effect that sleeps first": [late, applying((run) => Effect.delay(Effect.sync(run), 5))],
   "applies in a generator function": [
     late,
     applying(function*(run) {
       yield run()
     })
   ],
-  "applies batches in an async function": [late, () => {
-    const functions = functionsOf(new Stack())
-    const apply = async (commands: ReadonlyArray<StateMachine.Command>) => commands.map(functions.apply)
-    return StateMachine.makeBatched({ ...functions, apply: apply as never })
-  }],
-  "returns an iterator over its live state": [lazy, made((stack) => ({ snapshot: () => walk(stack.words) }))],
+  "replies with promises from the effect of `apply`": [
+    late,
+    direct((stack) => ({ apply: (commands) => Effect.sync(() => commands.map(async (each) => stack.apply(each))) }))
+  ],
   "streams its live state in one chunk": [
     lazy,
     direct((stack) => ({ snapshot: Effect.succeed(Stream.sync(() => stack.snapshot())) }))

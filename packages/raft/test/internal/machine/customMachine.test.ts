@@ -58,6 +58,9 @@ const replying = (reply: (command: StateMachine.Command) => unknown): Machine =>
   apply: (commands) => Effect.sync(() => commands.map(reply))
 })
 
+const failureOf = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+  Effect.map(Effect.flip(Effect.sandbox(effect)), Cause.pretty)
+
 describe.each(forms)("a state machine (%s)", (form) => {
   it.effect("may overwrite and transfer each payload without changing the log", () =>
     Effect.gen(function*() {
@@ -185,17 +188,17 @@ describe.each(forms)("a state machine (%s)", (form) => {
     }))
 
   it.effect.each([
-    { name: "a promise that never settles", reply: new Promise(() => {}), warnings: 1 },
-    { name: "an effect", reply: Effect.sync(() => {}), warnings: 1 },
-    { name: "a generator", reply: (function*() {})(), warnings: 1 },
-    { name: "a wrapped promise", reply: { popped: new Promise(() => {}) }, warnings: 0 },
-    { name: "a tagged error", reply: new StateMachine.SnapshotUnavailable({ reason: "a reply" }), warnings: 0 }
-  ])("may reply with $name, which causes $warnings warnings", ({ reply, warnings: count }) =>
+    { name: "a wrapped promise", reply: { popped: new Promise(() => {}) } },
+    { name: "a tagged error", reply: new StateMachine.SnapshotUnavailable({ reason: "a reply" }) }
+  ])("may reply with $name", ({ reply }) =>
     Effect.gen(function*() {
-      const { propose, warnings } = yield* start(form, replying(() => reply))
-      for (const command of ["a", "b"]) assert.strictEqual((yield* propose(command))[0], reply)
-      assert.lengthOf(warnings, count)
-      for (const warning of warnings) assert.include(warning, "implement the `StateMachine` service directly")
+      const { propose } = yield* start(form, replying(() => reply))
+      assert.strictEqual((yield* propose("a"))[0], reply)
+    }))
+
+  it.effect("does not start with a mistake", () =>
+    Effect.gen(function*() {
+      assert.include(yield* failureOf(start(form, { ...empty, wake: () => {} })), "lacks `due`")
     }))
 
   it.effect("has each snapshot stream closed, although the storage does not read it", () =>
@@ -284,14 +287,19 @@ describe("the replies to a batch", () => {
       ({ machine }) => machine.apply(batch)
     )
 
-  it.effect("end at the first unsupported command, with a warning if the state machine has continued", () =>
+  it.effect("end at the first unsupported command, after which no other may be applied", () =>
     Effect.gen(function*() {
       const unsupported = new StateMachine.CommandUnsupported({ detail: "upgrade this node" })
-      const lines: Array<string> = []
-      const logged = Effect.provide(Logs.into(lines))
-      assert.deepStrictEqual([yield* logged(applyWith([1, unsupported])), lines], [[1, unsupported], []])
-      assert.deepStrictEqual(yield* logged(applyWith([1, unsupported, 3])), [1, unsupported])
-      assert.include(lines.join(), "has continued after a command that it does not support")
+      assert.deepStrictEqual(yield* applyWith([1, unsupported]), [1, unsupported])
+      assert.deepStrictEqual(yield* applyWith([1, unsupported, unsupported]), [1, unsupported])
+      assert.include(yield* failureOf(applyWith([1, unsupported, 3])), "has continued after a command")
+    }))
+
+  it.effect("must be finished", () =>
+    Effect.gen(function*() {
+      for (const reply of [new Promise(() => {}), Effect.sync(() => {}), (function*() {})()]) {
+        assert.include(yield* failureOf(applyWith([1, reply, 3])), "wrap it in an object")
+      }
     }))
 
   it.effect("are not changed if the state machine reuses its array", () =>
@@ -305,30 +313,59 @@ describe("the replies to a batch", () => {
   it.effect("must not be a promise", () =>
     Effect.gen(function*() {
       const cause = yield* Effect.flip(Effect.sandbox(applyWith(Promise.resolve([1, 2, 3]))))
-      assert.include(Cause.pretty(cause), "To apply asynchronously")
+      assert.include(Cause.pretty(cause), "wait for it with Effect.promise")
     }))
 })
 
-describe("the timers of a state machine", () => {
-  const functions = { apply: () => {}, read: () => {}, due: () => Number.POSITIVE_INFINITY, wake: () => {} }
-
-  it.effect("cause a warning if `make` has omitted them, unless they were added to its result", () =>
-    Effect.gen(function*() {
-      const { due, wake } = functions
-      assert.include((yield* start("whole", StateMachine.make(functions))).warnings.join(), "`wake` is never called")
-      assert.deepStrictEqual((yield* start("whole", { ...StateMachine.make(functions), due, wake })).warnings, [])
-    }))
+describe("adopt", () => {
+  const functions = { apply: () => {}, read: () => {} }
+  const timers = { due: () => Number.POSITIVE_INFINITY, wake: () => {} }
+  const disk = { bind: () => Effect.void, position: Effect.succeed({ term: 0, index: 0 }), reset: Effect.void }
+  const adopt = (members: object, passed: object = {}) =>
+    CustomMachine.adopt({ ...StateMachine.make({ ...functions, ...passed }), ...members }, "test/Part")
 
   it.effect.each([
-    { name: "`wake` is asynchronous", timers: { due: () => 0, wake: async () => {} }, text: "`wake` has returned" },
-    { name: "`due` is asynchronous", timers: { due: async () => 0, wake: () => {} }, text: "`due` has returned" },
-    { name: "`due` is missing", timers: { wake: () => {} }, text: "lacks `due`" }
-  ])("cause one warning if $name", ({ text, timers }) =>
+    { name: "timers that `make` has omitted", members: {}, passed: timers, text: "`wake` is never called" },
+    { name: "a disk that `make` has omitted", members: {}, passed: { disk }, text: "`disk` is never called" },
+    { name: "an async `wake`", members: { ...timers, wake: async () => {} }, text: "`wake` must be synchronous" },
+    { name: "a generator as `wake`", members: { ...timers, *wake() {} }, text: "`wake` must be synchronous" },
+    { name: "an async `due`", members: { ...timers, due: async () => 0 }, text: "`due` must be synchronous" },
+    { name: "a lone `wake`", members: { wake: timers.wake }, text: "the state machine has `wake` but lacks `due`" },
+    { name: "a lone `due`", members: { due: timers.due }, text: "the state machine has `due` but lacks `wake`" },
+    ...Object.keys(disk).map((key) => ({
+      name: `a disk without ${key}`,
+      members: { disk: { ...disk, [key]: undefined } },
+      text: "`disk` needs"
+    })),
+    { name: "a function as `reset`", members: { disk: { ...disk, reset: () => Effect.void } }, text: "`disk` needs" },
+    { name: "something else as `disk`", members: { disk: new Map() }, text: "`disk` needs" }
+  ])("refuses $name", ({ members, text, ...row }) =>
     Effect.gen(function*() {
-      const { propose, warnings } = yield* start("whole", { ...empty, ...timers as object })
-      yield* propose("a")
-      yield* TestClock.adjust(5000)
-      assert.lengthOf(warnings, 1)
-      assert.include(warnings[0], text)
+      assert.include(yield* failureOf(adopt(members, "passed" in row ? row.passed : {})), `test/Part: ${text}`)
+    }))
+
+  it.effect("accepts members that were added to the result of `make`, and other uses of their names in its argument", () =>
+    Effect.gen(function*() {
+      assert.isDefined((yield* adopt({ ...timers, disk }, { ...timers, disk })).machine.wake)
+      assert.isUndefined((yield* adopt({}, { wake: () => {}, disk: new Map() })).machine.wake)
+    }))
+
+  it.effect("calls no getter of a disk before `bind`", () =>
+    Effect.gen(function*() {
+      class Unbound {
+        readonly bind = disk.bind
+        readonly reset = disk.reset
+        get position() {
+          return assert.fail("the database is not open")
+        }
+      }
+      assert.isDefined((yield* adopt({ disk: new Unbound() })).machine.disk)
+    }))
+
+  it.effect("makes a timer throw if it returns a promise or an effect", () =>
+    Effect.gen(function*() {
+      const { machine } = yield* adopt({ due: () => Promise.resolve(0), wake: () => Effect.sync(() => {}) })
+      assert.throws(() => machine.due?.([]), /`due` must be synchronous/)
+      assert.throws(() => machine.wake?.(0, []), /`wake` must be synchronous/)
     }))
 })
