@@ -6,6 +6,7 @@ import { dates } from "./dates.ts"
 import { deadlines } from "./deadlines.ts"
 import { durability } from "./durability.ts"
 import { elections } from "./elections.ts"
+import { erasure } from "./erasure.ts"
 import { exactlyOnce } from "./exactlyOnce.ts"
 import { identity } from "./identity.ts"
 import { machineDisks } from "./machineDisks.ts"
@@ -48,6 +49,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...states,
   ...seal,
   ...receipts,
+  ...erasure,
   ...dates,
   ...deadlines,
   ...timeEdits,

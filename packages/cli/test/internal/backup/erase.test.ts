@@ -1,8 +1,11 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Latch } from "effect"
 import { StateMachine } from "effect-raft"
+import { Membership } from "effect-raft/engine"
+import { Failed, type Storage, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
+import * as Erasure from "../../../src/internal/backup/erasure.ts"
 import * as RunningCluster from "../../RunningCluster.ts"
 import * as Shop from "../inspection/Shop.ts"
 import * as WorkCluster from "../work/WorkCluster.ts"
@@ -55,4 +58,131 @@ it.effect("is rejected by nodes that forbid remote changes", () =>
     const { code, err } = yield* cli("erase")
     assert.match(err, /Nothing was changed.*\nn1: its options forbid changes.*`allowsRemoteChanges`/)
     assert.strictEqual(code, 2)
+  })))
+
+type Calls = NonNullable<Storage["Service"]["erasure"]>
+
+/** A cluster whose storages support an erasure, and record their purges. */
+const erasable = Effect.fnUntraced(
+  function*(callsOf: (id: string) => Partial<Calls>, options?: RunningCluster.Options) {
+    const purged: Array<string> = []
+    const erasureOf = (id: string): Calls => ({
+      survey: () => Effect.succeed({ archiveBytes: undefined, remaining: [] }),
+      logFileWith: () => Effect.undefined,
+      purge: () => Effect.sync(() => void purged.push(id)),
+      ...callsOf(id)
+    })
+    const cluster = yield* RunningCluster.make({
+      ...options,
+      storage: (id, given) => ({ ...given, erasure: erasureOf(id) })
+    })
+    return { ...cluster, purged }
+  }
+)
+
+const withFiles = (setAside: () => ReadonlyArray<string>): RunningCluster.Options => ({
+  machine: (id, given) => ({
+    ...given,
+    files: { paths: [`/${id}/store`], setAside, size: () => 0, watch: () => Effect.never }
+  })
+})
+
+it.effect("lists the files of a state machine, with the copies that it sets aside meanwhile", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const copies: Array<string> = []
+    const setAside = (path: string) => Effect.sync(() => void copies.push(path))
+    const { effectRaft } = yield* erasable(() => ({
+      survey: () => Effect.as(setAside("/early"), { archiveBytes: undefined, remaining: [] }),
+      logFileWith: () => setAside("/late")
+    }), { ...withFiles(() => [...new Set(copies)]), ids: ["n1"] })
+    const planned = yield* effectRaft("erase", "--dry-run")
+    assert.match(planned.out, /n1: \/n1\/store, with any journals.*\n  n1: \/early was set aside/)
+    assert.include((yield* effectRaft("erase")).out, "n1: /late was set aside")
+  })))
+
+it.effect("names every member that cannot list its copies", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { effectRaft } = yield* RunningCluster.make(withFiles(() => assert.fail("no access")))
+    const { code, err } = yield* effectRaft("erase")
+    for (const id of ["n1", "n2", "n3"]) assert.include(err, `${id}: its files could not be listed: no access`)
+    assert.strictEqual(code, 2)
+  })))
+
+it.effect("names a state on disk without declared files, and a custom storage", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const disk = { bind: () => Effect.void, position: Effect.succeed({ term: 0, index: 0 }), reset: Effect.void }
+    const { effectRaft } = yield* RunningCluster.make({
+      ids: ["n1"],
+      machine: (_, given) => ({ ...given, disk }),
+      storage: (_, given) => ({ ...given, isVolatile: false })
+    })
+    const { out } = yield* effectRaft("erase", "--dry-run")
+    assert.match(out, /n1: the files of its state machine, .*\n  n1: the files of its custom storage/)
+  })))
+
+it.effect("deletes even an empty archive only with --delete-archive, and never in a dry run", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const survey = () => Effect.succeed({ archiveBytes: 0, remaining: [] })
+    const { effectRaft, purged } = yield* erasable((id) => id === "n2" ? { survey } : {})
+    assert.match((yield* effectRaft("erase")).err, /Nothing was changed: .* the archive of n2 .* add --delete-archive/)
+    assert.strictEqual((yield* effectRaft("erase", "--delete-archive", "--dry-run")).code, 0)
+    assert.isEmpty(purged)
+    assert.strictEqual((yield* effectRaft("erase", "--delete-archive")).code, 0)
+    assert.sameMembers(purged, ["n1", "n2", "n3"])
+  })))
+
+it.effect("purges no member while one keeps a log file with old entries", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const logFileWith = () => Effect.succeed("1.wal")
+    const { effectRaft, purged, within } = yield* erasable((id) => id === "n2" ? { logFileWith } : {})
+    const { code, err } = yield* effectRaft("erase")
+    assert.match(err, /not erased yet.*\nn2: 1.wal still has old entries/)
+    assert.strictEqual(code, 1)
+    // The node checks for itself too, also for entries that it has not compacted.
+    for (const [id, index, holder] of [["n2", 1, "1.wal"], ["n1", 1000, "the log"]] as const) {
+      const purge = within(({ operator }) => Effect.flip(operator.node(id).erasure.purge({ term: 1, index })))
+      assert.propertyVal(yield* yield* TestNodes.result(purge), "reason", `${holder} still has entries up to ${index}`)
+    }
+    assert.isEmpty(purged)
+  })))
+
+it.effect("fails if a member cannot purge", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const reason = new Failed({ operation: "remove", path: "1.snapshot", cause: new Error("it is read-only") })
+    const purge = () => Effect.fail(new StorageError({ reason }))
+    const { effectRaft } = yield* erasable((id) => id === "n2" ? { purge } : {})
+    const { code, err } = yield* effectRaft("erase")
+    assert.match(err, /not erased yet.*\nn2: .*it is read-only/)
+    assert.strictEqual(code, 1)
+  })))
+
+it.effect("purges no member if another joins while it runs", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const [isCompacting, hasJoined] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const logFileWith = () => Effect.as(Effect.andThen(isCompacting.open, hasJoined.await), undefined)
+    const { awaitLeader, effectRaft, purged, start } = yield* erasable(() => ({ logFileWith }), { ids: ["n1"] })
+    const { raft } = yield* awaitLeader
+    yield* start("n2")
+    yield* isCompacting.await.pipe(
+      Effect.andThen(raft.addLearner(TestNodes.member("n2"))),
+      Effect.andThen(hasJoined.open),
+      Effect.forkChild
+    )
+    const { code, err } = yield* effectRaft("erase")
+    assert.include(err, "n2: it has joined while the command ran")
+    assert.deepStrictEqual([code, purged], [1, []])
+  })))
+
+it.effect("makes no plan unless a quorum confirms the leader", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { within } = yield* RunningCluster.make({ ids: ["n1"] })
+    const membership = Membership.make(["n1", "n2", "n3"].map(TestNodes.member))
+    const planning = within((cluster) => {
+      const node = (id: string) => {
+        const given = cluster.operator.node(id)
+        return { ...given, summary: Effect.map(given.summary, (summary) => ({ ...summary, membership })) }
+      }
+      return Effect.flip(Erasure.plan({ ...cluster, operator: { ...cluster.operator, node } }))
+    })
+    assert.include((yield* yield* TestNodes.result(planning)).message, "no quorum has confirmed the leader")
   })))

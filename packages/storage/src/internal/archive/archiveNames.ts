@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
 import type { Disk } from "../disk/disk.ts"
+import { pathsAt } from "../disk/pathsAt.ts"
 
 export interface Archived {
   /** A `base` is a snapshot from which a replay can start. */
@@ -45,3 +46,7 @@ export const list = Effect.fnUntraced(function*({ directory, disk, incarnation }
     return nameOf(incarnation, file) === name ? [file] : []
   }).sort((one, other) => one.index - other.index || one.last - other.last)
 })
+
+/** The paths of the files that other logs have left in the directory. */
+export const ofOtherLogs = ({ directory, disk, incarnation }: Location) =>
+  pathsAt(disk, `${directory}/`, (name) => /\.(?:base|entries)$/.test(name) && !name.includes(`-${incarnation}.`))

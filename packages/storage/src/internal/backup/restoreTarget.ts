@@ -1,8 +1,7 @@
 /** The target directory of a restore. It must be empty beforehand, and is emptied again if the restore fails. */
 import * as Effect from "effect/Effect"
-import { existsSync } from "node:fs"
 import { readdir, rm, rmdir } from "node:fs/promises"
-import { dirname, join } from "node:path"
+import { join } from "node:path"
 import { Disk } from "../disk/disk.ts"
 import { isLocked } from "../disk/lockFile.ts"
 import * as Inspect from "../inspection/inspect.ts"
@@ -59,10 +58,6 @@ export const clear = (
       if (kinds.some((kind) => filePatterns[kind].test(name))) await rm(join(directory, name))
     }
   }))
-
-/** Returns the directories that must be created for `directory` to exist, innermost first. */
-export const missing = (directory: string): ReadonlyArray<string> =>
-  existsSync(directory) ? [] : [directory, ...missing(dirname(directory))]
 
 export const removeEmpty = (directories: ReadonlyArray<string>): Effect.Effect<void> => {
   const innermostFirst = [...new Set(directories)].sort((left, right) => right.length - left.length)

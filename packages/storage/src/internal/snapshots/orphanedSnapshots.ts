@@ -2,8 +2,11 @@
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
 import type { Disk } from "../disk/disk.ts"
+import { pathsAt } from "../disk/pathsAt.ts"
 
 export const suffix = ".orphaned"
+
+export const list = (disk: Disk, prefix: string) => pathsAt(disk, prefix, (name) => name.endsWith(suffix))
 
 /** Renames a snapshot file. Only an operator deletes the renamed file. */
 export const setAside = Effect.fnUntraced(function*(disk: Disk, directory: string, name: string) {

@@ -5,7 +5,9 @@ import { operation } from "./operatorApi.ts"
 
 const Survey = Schema.Struct({
   archiveBytes: Schema.UndefinedOr(Schema.Natural),
-  remaining: Schema.Array(Schema.Struct({ kind: Schema.String, path: Schema.String }))
+  remaining: Schema.Array(
+    Schema.Struct({ kind: Schema.String, path: Schema.String, part: Schema.optionalKey(Schema.String) })
+  )
 })
 
 const UpTo = Schema.Struct({ term: Schema.Natural, index: Schema.Natural })

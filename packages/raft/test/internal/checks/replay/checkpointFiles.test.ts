@@ -46,3 +46,14 @@ it.effect("keeps a new checkpoint that is being saved under the name of a covere
     checkpoints.onSnapshotStored(20)
     assert.deepStrictEqual(yield* names, ["checkpoint-a"])
   }))
+
+it.effect("purges the covered checkpoints at once, and reports an old one that is still in use", () =>
+  Effect.gen(function*() {
+    let isReplaying = true
+    const { checkpoints, names } = yield* make(() => isReplaying)
+    checkpoints.onSnapshotStored(19)
+    assert.isTrue(yield* checkpoints.purge(11))
+    isReplaying = false
+    assert.isFalse(yield* checkpoints.purge(20))
+    assert.deepStrictEqual(yield* names, ["checkpoint-b"])
+  }))

@@ -18,6 +18,7 @@ import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
 import { diskUsage, lackOfSpace } from "../../sqlite/files/diskUsage.ts"
 import { type Damage, type Files, hasStamp, type Stamp } from "../../sqlite/files/fileGuard.ts"
+import { listSetAside } from "../../sqlite/files/setAside.ts"
 import type { View } from "../../statements/backend.ts"
 import { StatementStopped } from "../../statements/statementTimeout.ts"
 import { awaitsRestore } from "../../workers/awaitsRestore.ts"
@@ -180,7 +181,12 @@ export class FileHealth {
           attach?.(control)
         }
       },
-      files: { paths: [file], size: () => this.diskBytes, watch: (control) => this.#watch(control) }
+      files: {
+        paths: [file],
+        setAside: () => listSetAside(file),
+        size: () => this.diskBytes,
+        watch: (control) => this.#watch(control)
+      }
     }
   }
 

@@ -3,7 +3,7 @@
  * record.
  */
 import { existsSync, readdirSync, renameSync, rmSync } from "node:fs"
-import { basename, dirname } from "node:path"
+import { basename, dirname, join } from "node:path"
 import { readRequirement, recordPath } from "./checkpointRecord.ts"
 
 /**
@@ -14,7 +14,9 @@ import { readRequirement, recordPath } from "./checkpointRecord.ts"
  * - `orphaned`: the file may be the only copy of some writes, so the node never deletes it. Such a file usually results
  *   from an operator's action, such as a restore or a disaster recovery.
  */
-export type Category = "replaced" | "tied" | "orphaned"
+export type Category = typeof categories[number]
+
+const categories = ["replaced", "tied", "orphaned"] as const
 
 export const maxReplaced = 2
 
@@ -26,9 +28,18 @@ const numbersOf = (prefix: string): ReadonlyArray<number> => {
   return [...new Set(numbers.map(Number))].sort((left, right) => left - right)
 }
 
+const prefixOf = (file: string, category: Category): string => `${file}-raft-${category}-`
+
+/** The files that were set aside from `file`, including their WAL files. */
+export const listSetAside = (file: string): ReadonlyArray<string> =>
+  readdirSync(dirname(file))
+    .filter((name) => categories.some((category) => name.startsWith(prefixOf(basename(file), category))))
+    .sort()
+    .map((name) => join(dirname(file), name))
+
 /** Sets aside `source`, which must be closed, under a name derived from `file`. Returns the new path. */
 export const setAside = (source: string, file: string, category: Category): string => {
-  const prefix = `${file}-raft-${category}-`
+  const prefix = prefixOf(file, category)
   const numbers = numbersOf(prefix)
   const target = `${prefix}${(numbers.at(-1) ?? 0) + 1}`
   // The database moves first, so that a crash never leaves it in place without its WAL.
