@@ -47,11 +47,67 @@ export const erasure: ReadonlyArray<Row> = [
     test: cli
   },
   {
+    name: "erase-trusts-an-unconfirmed-leader",
+    file: "cli/erasure.ts",
+    find: "Snapshot.confirmedCommitIndex(cluster), () => undefined",
+    replace: "Snapshot.confirmedCommitIndex(cluster), () => undefined).pipe(Effect.map((it) => it ?? 0)",
+    removes: "erases only up to an index that a quorum has confirmed",
+    test: cli
+  },
+  {
     name: "erase-ignores-a-lagging-member",
     file: "cli/erasure.ts",
     find: "yield* checkAll(ids, (id) => untilApplied(cluster, id, index))",
     replace: "",
     removes: "waits for every member before an erasure changes anything",
+    test: cli
+  },
+  {
+    name: "erase-ignores-an-old-log-file",
+    file: "cli/erasure.ts",
+    find: "if (holders.length === 0) return",
+    replace: "if (holders.length >= 0) return",
+    removes: "purges no member until all have compacted their logs",
+    test: cli
+  },
+  {
+    name: "erase-lists-only-earlier-copies",
+    file: "cli/erasure.ts",
+    find: "return { ...member, remaining }",
+    replace: "return member",
+    removes: "lists the files that were set aside during an erasure",
+    test: cli
+  },
+  {
+    name: "erase-needs-no-flag",
+    file: "cli/erase.ts",
+    find: "!dryRun && !deletesArchive &&",
+    replace: "false &&",
+    removes: "deletes an archive only with `--delete-archive`",
+    test: cli
+  },
+  {
+    name: "dry-run-erases",
+    file: "cli/erase.ts",
+    find: "dryRun ? plan.members",
+    replace: "false ? plan.members",
+    removes: "changes nothing in the dry run of an erasure",
+    test: cli
+  },
+  {
+    name: "erase-accepts-a-machine-without-snapshots",
+    file: "raft/erasure.ts",
+    find: "!hasSnapshots(hosted.machine)",
+    replace: "false",
+    removes: "refuses to erase a log that cannot be compacted",
+    test: cli
+  },
+  {
+    name: "purge-accepts-an-uncompacted-log",
+    file: "raft/erasure.ts",
+    find: "if (holder !== undefined)",
+    replace: "if (false)",
+    removes: "purges a node only after its compaction",
     test: cli
   }
 ]
