@@ -89,6 +89,15 @@ describe("make", () => {
       assert.deepStrictEqual(yield* outcomeOf(() => Exit.fail("taken")), Exit.succeed([Exit.fail("taken")]))
     }))
 
+  it.effect("takes a CommandUnsupported or a CommandFailed out of Effect.succeed", () =>
+    Effect.gen(function*() {
+      const failed = new StateMachine.CommandFailed({ command: "add", defect: "bug" })
+      const unsupported = new StateMachine.CommandUnsupported({ detail: "upgrade" })
+      const apply = ({ payload: [value] }: StateMachine.Command) => Effect.succeed([unsupported, failed, 2][value!])
+      const replies = yield* StateMachine.make({ apply, read() {} }).apply(commands(2, 1, 0, 2))
+      assert.deepStrictEqual(replies, [Exit.succeed(2), failed, unsupported])
+    }))
+
   it.effect("finishes the promise or the effect of a batch", () =>
     Effect.gen(function*() {
       for (const apply of [async () => [1], () => Effect.sync(() => [1]), () => Effect.succeed([1])]) {
@@ -178,7 +187,18 @@ describe("the restore of make", () => {
 
   it.effect("may return a state that is a generator", () => restore(() => (function*() {})()))
 
-  it.effect("may return a state that is a failed exit", () => restore(() => Exit.fail("the last run failed")))
+  const unsupported = new StateMachine.SnapshotUnsupported({ detail: "upgrade" })
+
+  it.effect.each([
+    { name: "Effect.fail", result: Effect.fail(unsupported) },
+    { name: "Effect.die", result: Effect.die(unsupported) },
+    { name: "a SnapshotUnsupported", result: unsupported },
+    { name: "a promise of an effect that fails", result: Promise.resolve(Effect.failSync(() => unsupported)) }
+  ])(
+    "dies if it returns $name",
+    ({ result }) =>
+      Effect.map(Effect.exit(restore(() => result)), (exit) => assert.deepStrictEqual(exit, Exit.die(unsupported)))
+  )
 })
 
 describe("a position", () => {
