@@ -20,6 +20,8 @@ const isEnvironment = (provider: ConfigProvider.ConfigProvider) =>
 export const check = Effect.fnUntraced(function*({ layer, names, prefix, provider }: Reader) {
   const ofNode = yield* ConfigProvider.ConfigProvider
   if (ofNode === provider || isEnvironment(ofNode)) return
+  // A provider of the application, such as a secret store, may fail for every key that it does not have.
+  if (yield* Effect.isFailure(Effect.all([ofNode.load([]), ofNode.load(prefix)]))) return
   yield* Environment.check(prefix, names, true)
   for (const name of names.map((name) => [...prefix, name].join("_"))) {
     const setting = Config.withDefault(Environment.setting(name, Environment.text), undefined)
