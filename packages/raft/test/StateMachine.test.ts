@@ -89,14 +89,17 @@ describe("make", () => {
       assert.deepStrictEqual(yield* outcomeOf(() => Exit.fail("taken")), Exit.succeed([Exit.fail("taken")]))
     }))
 
-  it.effect("takes a CommandUnsupported or a CommandFailed out of Effect.succeed", () =>
-    Effect.gen(function*() {
-      const failed = new StateMachine.CommandFailed({ command: "add", defect: "bug" })
-      const unsupported = new StateMachine.CommandUnsupported({ detail: "upgrade" })
-      const apply = ({ payload: [value] }: StateMachine.Command) => Effect.succeed([unsupported, failed, 2][value!])
-      const replies = yield* StateMachine.make({ apply, read() {} }).apply(commands(2, 1, 0, 2))
-      assert.deepStrictEqual(replies, [Exit.succeed(2), failed, unsupported])
-    }))
+  it.effect.each([Exit.succeed, Exit.fail, Exit.die])(
+    "takes a CommandUnsupported or a CommandFailed out of an Exit: %#",
+    (wrap) =>
+      Effect.gen(function*() {
+        const failed = new StateMachine.CommandFailed({ command: "add", defect: "bug" })
+        const unsupported = new StateMachine.CommandUnsupported({ detail: "upgrade" })
+        const apply = ({ payload: [value] }: StateMachine.Command) => wrap([unsupported, failed, 2][value!])
+        const replies = yield* StateMachine.make({ apply, read() {} }).apply(commands(2, 1, 0, 2))
+        assert.deepStrictEqual(replies, [wrap(2), failed, unsupported])
+      })
+  )
 
   it.effect("finishes the promise or the effect of a batch", () =>
     Effect.gen(function*() {
