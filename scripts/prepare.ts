@@ -21,6 +21,7 @@ if (!process.env["npm_config_user_agent"]?.startsWith("npm/")) {
   const sources = folders.map((folder) => join("packages", folder))
   for (const source of sources) linkPackage(".", manifestOf(source).name, resolve(source))
   linkStableDrizzle("packages/sql")
+  linkPackage("packages/sql", "drizzle-orm-rc", resolve("node_modules/drizzle-orm"))
   run("tsc", "-b", ...sources)
   for (const folder of folders) await assemblePackage(folder)
 }

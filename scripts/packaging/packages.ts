@@ -10,6 +10,7 @@ interface Manifest {
   readonly name: string
   readonly version: string
   readonly exports?: object
+  readonly imports?: object
   readonly bin?: object
   readonly [field: string]: unknown
 }
@@ -38,6 +39,9 @@ const published = (manifest: Manifest): Manifest => {
   const changed = {
     ...manifest,
     exports: manifest.exports && toBuild(manifest.exports),
+    // The workspace has two versions of Drizzle, so it installs one under an alias. An application has only one.
+    imports: manifest.imports &&
+      JSON.parse(JSON.stringify(manifest.imports).replaceAll("drizzle-orm-rc/", "drizzle-orm/")),
     bin: manifest.bin && toBuild(manifest.bin),
     // The copy contains only these folders. With longer patterns, npm takes minutes to match the files.
     files: ["src", "dist", "bundle", "manual"],

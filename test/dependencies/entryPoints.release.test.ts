@@ -27,7 +27,8 @@ for (const [which, versionsOf] of [["oldest", Versions.oldestOf], ["newest", Ver
         const versions = versionsOf(folder)
         const directory = yield* Versions.install({ ...versions, ...othersOf(folder, versions) })
         const { bin = {}, exports = {}, name } = manifestOf(join(root, "packages", folder))
-        const paths = Object.keys(exports).filter((path) => !path.endsWith(".json"))
+        // `Drizzle` needs the prerelease, which `DrizzlePromise` cannot use. A test of the install loads it.
+        const paths = Object.keys(exports).filter((path) => !path.endsWith(".json") && path !== "./Drizzle")
         const program = paths.map((path) => `import "${name}${path.slice(1)}"`).join("\n")
         yield* Application.run(directory, ["node", "--input-type=module", "-e", program])
         for (const command of Object.keys(bin)) {

@@ -76,6 +76,7 @@ describe("an empty project", () => {
       yield* runDrizzleKit(directory)
       yield* npm(11, directory, "install", "drizzle-orm@1.0.0-rc.6", "@effect/sql-sqlite-node")
       yield* npm(11, directory, "ls")
+      yield* run(directory, "node", "--input-type=module", "-e", `import "@effect-raft/sql/Drizzle"`)
     }), timeout)
 
   it.live(
