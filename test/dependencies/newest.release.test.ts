@@ -22,7 +22,7 @@ const pins = [
   "packages/stores/test/internal/keyValue/backingPersistence.search.test.ts",
   "packages/stores/test/memory.search.test.ts",
   "packages/sql/test/SqlQueue.test.ts",
-  "packages/sql/test/internal/client/transactions/outsideWrites.system.test.ts",
+  "packages/sql/test/internal/client/transactions/enclosing.system.test.ts",
   "packages/sql/test/internal/sqlite/determinism/errorClassification.test.ts",
   "packages/sql/test/internal/sqlite/determinism/unreportedReads.test.ts"
 ]

@@ -6,7 +6,7 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { SqlClient, SqlError } from "effect/sql"
 import * as Stream from "effect/Stream"
-import type { CompiledQuery, DatabaseConnection, Driver, QueryResult, TransactionSettings } from "kysely"
+import type { CompiledQuery, DatabaseConnection, Driver, QueryResult, Transaction, TransactionSettings } from "kysely"
 import { quote } from "../../statements/parsing/scanner.ts"
 import type { Written } from "../../statements/protocol/statement.ts"
 import type { Services } from "../connection/promiseServices.ts"
@@ -144,6 +144,9 @@ export const own = (connection: DatabaseConnection): Connection => {
   if (connection instanceof Connection) return connection
   throw new TypeError("the connection belongs to another Kysely driver")
 }
+
+export const servicesOf = (transaction: Pick<Transaction<unknown>, "getExecutor">): Promise<Services> =>
+  transaction.getExecutor().provideConnection(async (each) => own(each).services)
 
 const savepointStatement = (verb: string) => async (connection: DatabaseConnection, name: string) => {
   await own(connection).executeQuery({ sql: `${verb} ${quote(name)}`, parameters: [] })

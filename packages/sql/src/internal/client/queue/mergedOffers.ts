@@ -15,6 +15,8 @@ const minSeries = 8
 /** Successful offers to one queue, with no other statement between them. */
 interface Series {
   readonly queue: string
+  /** The offers' depth of nesting. The series' first offers have told the transaction of a write at that depth. */
+  readonly depth: number
   readonly length: number
   /** The transaction's `issued` after the last offer. */
   readonly issued: number
@@ -36,15 +38,18 @@ export const make = (sql: SqlClient.SqlClient, table: JobTable) => {
       if (transaction === undefined || fiber.getRef(Statement.CurrentTransformer) !== undefined) return alone
       const { issued } = transaction
       const { element, id, queue } = job
+      const depth = transaction.depthOf(fiber.context)
       const last = latest.get(key)
-      const { length = 0, mayMerge = false } = last?.issued === issued && last.queue === queue ? last : {}
+      const { length = 0, mayMerge = false } = last?.issued === issued && last.queue === queue && last.depth === depth
+        ? last
+        : {}
       if (mayMerge && survivesJson(job) && transaction.tryMerge(text, JSON.stringify([id, queue, element]))) {
         return Effect.void
       }
       const extend = (statements: number, mayMerge: boolean) =>
         Effect.map(
           alone,
-          () => void latest.set(key, { queue, length: length + 1, issued: issued + statements, mayMerge })
+          () => void latest.set(key, { queue, depth, length: length + 1, issued: issued + statements, mayMerge })
         )
       return length + 1 === minSeries
         ? Effect.flatMap(isUnmodified, (isSafe) => extend(2, isSafe))

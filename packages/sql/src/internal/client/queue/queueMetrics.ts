@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { SqlClient } from "effect/sql"
 import { Consistency } from "../connection/connection.ts"
+import * as Enclosing from "../transactions/enclosing.ts"
 import * as JobCounts from "./jobCounts.ts"
 
 /** Bounds the rows that a collection reads. Completed jobs are usually most of the table, and have no gauge. */
@@ -19,6 +20,7 @@ const recent = { consistency: "stale", maxAge: Work.collectInterval } as const
 
 export const make = (sql: SqlClient.SqlClient, table: string): Effect.Effect<void, never, Scope> => {
   const collect = Effect.gen(function*() {
+    yield* Enclosing.leave
     const rows = yield* sql.unsafe(JobCounts.queryOf(table, limits)).values
     const now = yield* Clock.currentTimeMillis
     return rows.map((row): Work.WorkSample => {

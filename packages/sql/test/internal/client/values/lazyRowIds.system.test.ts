@@ -7,6 +7,7 @@ import { CamelCasePlugin, Kysely } from "kysely"
 import { deepStrictEqual } from "node:assert"
 import { inspect } from "node:util"
 import { backends } from "../../../backends.ts"
+import { elsewhere } from "../../../elsewhere.ts"
 
 type Tables = Record<string, { name: string }>
 
@@ -19,7 +20,7 @@ describe.each(backends)("row IDs on %s", (_, backend) => {
     yield* sql`CREATE TABLE ${sql(table)} (name TEXT)`
     const insert = sql`INSERT INTO ${sql(table)} VALUES ('a')`.raw
     let runs = 0
-    const race = async () => runs++ === 0 && await Effect.runPromise(insert)
+    const race = async () => runs++ === 0 && await elsewhere(() => Effect.runPromise(insert))
     return { sql, table, insert, race, runs: () => runs }
   })
 
