@@ -3,10 +3,10 @@
  *
  * This runs in the client, so it works with members of any version, and a route's policy sees each statement.
  */
-import { bind, bindsNothing, Numbering } from "../../statements/parsing/parameters.ts"
+import { bind, bindsNothing, noValueFor, Numbering } from "../../statements/parsing/parameters.ts"
 import { wellFormedPragmaOf } from "../../statements/parsing/pragma.ts"
 import { textOf } from "../../statements/parsing/scanner.ts"
-import { statementsOf, transactionControlOf } from "../../statements/parsing/script.ts"
+import { statementsOf, type Tokens, transactionControlOf } from "../../statements/parsing/script.ts"
 import { memoize } from "../../statements/parsing/statementKind.ts"
 import { noOp, replacementOf } from "./harmlessPragmas.ts"
 import { type Enclosing, type Parsed, plain, withoutTransactions } from "./scriptTransactions.ts"
@@ -16,7 +16,12 @@ export interface Statement {
   readonly params: ReadonlyArray<unknown>
 }
 
-const parse = (sql: string, hasParams: boolean): ReadonlyArray<Parsed> | "unchanged" => {
+/** Whether a statement binds nothing when it runs: `EXPLAIN` only compiles, and a module's arguments are plain text. */
+const needsNoValues = ([first, second]: Tokens): boolean =>
+  first?.word === "explain" || first?.word === "create" && second?.word === "virtual"
+
+/** Returns the statements, or the number of values that the SQL needs if it can stay unchanged. */
+const parse = (sql: string, hasParams: boolean): ReadonlyArray<Parsed> | number => {
   const numbering = new Numbering()
   const replacements = new Set<string>()
   // Ignore everything after a NUL, as SQLite does.
@@ -25,11 +30,11 @@ const parse = (sql: string, hasParams: boolean): ReadonlyArray<Parsed> | "unchan
     const replacement = pragma && replacementOf(pragma)
     if (replacement !== undefined) replacements.add(replacement)
     if (replacement !== undefined) return plain(replacement)
-    const parsed = hasParams ? numbering.next(sql, tokens) : plain(textOf(sql, tokens))
+    const parsed = hasParams || !needsNoValues(tokens) ? numbering.next(sql, tokens) : plain(textOf(sql, tokens))
     return { ...parsed, control: transactionControlOf(tokens) }
   })
   if (all.length === 1 && replacements.size === 0 && all[0]?.slots.every(({ name }) => name === undefined)) {
-    return "unchanged"
+    return numbering.count
   }
   // `VACUUM` must be alone in its command, so pragmas that do nothing are dropped.
   const others = all.filter(({ sql }) => !replacements.has(sql))
@@ -39,9 +44,18 @@ const parse = (sql: string, hasParams: boolean): ReadonlyArray<Parsed> | "unchan
 const parseWithParams = memoize((sql) => parse(sql, true))
 const parseWithoutParams = memoize((sql) => parse(sql, false))
 
-/** Whether the SQL may be empty, or contain several statements, a pragma or named parameters. Cheaper than parsing. */
-const mayChange = (sql: string, hasParams: boolean): boolean =>
-  sql.includes(";") || /^\s*(?:--|\/\*|pragma|$)/i.test(sql) || hasParams && /[:@$]/.test(sql)
+/**
+ * Whether the SQL may be empty, or contain several statements, a pragma, or named or numbered parameters. Cheaper than
+ * parsing.
+ */
+const mayChange = (sql: string): boolean => /[;:@$]|\?\d/.test(sql) || /^\s*(?:--|\/\*|pragma|$)/i.test(sql)
+
+/** Counts the question marks, including those in strings and comments. */
+const countMarks = (sql: string): number => {
+  let count = 0
+  for (let at = sql.indexOf("?"); at >= 0; at = sql.indexOf("?", at + 1)) count++
+  return count
+}
 
 /** Returns at least one statement, or an error message. */
 export const expand = (
@@ -50,9 +64,11 @@ export const expand = (
   enclosing?: Enclosing
 ): ReadonlyArray<Statement> | string => {
   if (bindsNothing(sql, params)) return expand(sql, [], enclosing)
-  const hasParams = params.length > 0
-  const parsed = mayChange(sql, hasParams) ? (hasParams ? parseWithParams : parseWithoutParams)(sql) : "unchanged"
-  if (parsed === "unchanged") return [{ sql, params }]
+  if (!mayChange(sql) && countMarks(sql) <= params.length) return [{ sql, params }]
+  const parsed = (params.length > 0 ? parseWithParams : parseWithoutParams)(sql)
+  if (typeof parsed === "number") {
+    return parsed > params.length ? noValueFor({ index: params.length, name: undefined }) : [{ sql, params }]
+  }
   const valueOf = bind(parsed.flatMap(({ slots }) => slots), params)
   if (typeof valueOf === "string") return valueOf
   const statements = withoutTransactions(parsed, enclosing).map(({ slots, sql }) => ({

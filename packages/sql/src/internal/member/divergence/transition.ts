@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import { describe, isForeign, type Refusal } from "../../sqlite/versions/versionRecord.ts"
 import { encodeV2 } from "../../statements/protocol/commandCodec.ts"
 import type { ControlFields } from "../../statements/protocol/statement.ts"
+import { votersIn } from "../versions/memberSupport.ts"
 import { isMixed, versionsOf } from "../versions/sqliteVersions.ts"
 import type { VersionGate } from "../versions/versionGate.ts"
 import * as Voting from "../versions/voting.ts"
@@ -54,7 +55,7 @@ const advance = Effect.fnUntraced(function*(options: Options) {
   const resumable = progress.select(`${record.since} ${record.phase} ${isUniform ? own.sqlite : "mixed"}`)
   if (leader !== id || record.phase === "verified" && !isUniform) return
   // Unchecked rows must not win the comparison only because the other members are down.
-  const rivals = record.unchecked > 0 ? Voting.votersIn(members).filter((each) => each !== id) : []
+  const rivals = record.unchecked > 0 ? votersIn(members).filter((each) => each !== id) : []
   const isUnopposed = () => rivals.length > 0 && rivals.every((each) => gate.standings.get(each) === "silent")
   // The next leader continues the scan.
   const deposed = Effect.repeat(Effect.delay(raft.status, pollInterval / 10), { until: ({ leader }) => leader !== id })

@@ -5,7 +5,7 @@ import { version } from "../../sqlite/versions/runtime.ts"
 import { kindOf, memoize } from "../../statements/parsing/statementKind.ts"
 import { tokenize } from "../../statements/parsing/tokenizer.ts"
 import type { Command } from "../../statements/protocol/statement.ts"
-import { otherMembers } from "./memberSupport.ts"
+import { otherMembers, votersIn } from "./memberSupport.ts"
 import { WarnOnce } from "./warnOnce.ts"
 
 /** `(VALUES (?, ?), (?, ?))` or `json_each(?)`, as tokens without spaces. */
@@ -30,11 +30,25 @@ const dependsOnOrder = memoize((sql) => {
 /** The peer metadata in which members exchange their SQLite versions. */
 export const attribute = "sql"
 
-type Node = Pick<Raft["Service"], "peers" | "status">
+export type Node = Pick<Raft["Service"], "peers" | "status">
 
 /** The SQLite version of each other member that applies commands; undefined if it has not connected yet. */
 export const versionsOf = (raft: Node): Effect.Effect<ReadonlyArray<string | undefined>> =>
   Effect.map(otherMembers(raft), (others) => others.map(({ attributes }) => attributes?.[attribute]))
+
+/** The interval at which `awaitVoterOf` checks the peers, in milliseconds. */
+const pollInterval = 20
+
+/** Waits until another voter has announced the version `sqlite`, or returns false once all have announced another. */
+export const awaitVoterOf = Effect.fnUntraced(function*(raft: Node, sqlite: string) {
+  for (;; yield* Effect.sleep(pollInterval)) {
+    const voters = votersIn((yield* raft.status).members)
+    const versions = (yield* otherMembers(raft)).filter(({ id }) => voters.includes(id))
+      .map(({ attributes }) => attributes?.[attribute])
+    if (versions.includes(sqlite)) return true
+    if (!versions.includes(undefined)) return false
+  }
+})
 
 /** Whether a member that applies commands has announced another version than `own`. */
 export const isMixed = (raft: Node, own: string): Effect.Effect<boolean> => {

@@ -2,11 +2,12 @@
  * Votes on results during a transition between SQLite versions, and holds replies back until their verdict. See
  * `versionRecord.ts`. The timeouts only prefer the majority's result: safety does not depend on them.
  */
-import type { Raft, RaftStatus } from "effect-raft/Raft"
+import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { type Ballot, isInTransition } from "../../sqlite/versions/versionRecord.ts"
 import { encodeV2 } from "../../statements/protocol/commandCodec.ts"
+import { votersIn } from "./memberSupport.ts"
 import type { VersionGate } from "./versionGate.ts"
 
 type Node = Pick<Raft["Service"], "propose" | "status">
@@ -17,11 +18,12 @@ const uncheckedTimeout = 2000
 
 const retryDelay = 100
 
-const uncheckedWarning = "this node has recomputed writes of another SQLite version, and no member can confirm them. " +
-  "Values may differ from those acknowledged. If all members were killed, their last transactions may be missing"
+const uncheckedWarning = "this node has recomputed writes of another SQLite version, and keeps its results, because " +
+  "it is the only voter with a database. Values may differ from those acknowledged"
 
-export const unconfirmedReason = "this node has recomputed writes of another SQLite version, and waits until the " +
-  "other members confirm them. Start or remove every member that is down or blocked"
+export const unconfirmedReason = "this node has recomputed writes of another SQLite version, and waits until " +
+  "another member confirms them. Start every member that is down or blocked. If none can confirm them, rebuild a " +
+  "member's database with the previous Node version. To accept this node's values instead, remove the other members"
 
 /** Whether no verdict has covered the outcomes of the `unchecked` writes yet. Transactions may then be missing. */
 export const isUnconfirmed = ({ record }: VersionGate): boolean =>
@@ -40,20 +42,14 @@ export const awaitVerdict = (gate: VersionGate): Effect.Effect<boolean> => {
 }
 
 /**
- * How many equal votes this member requires, or 0 if it must abstain. A member with `unchecked` writes yields to every
- * member whose own results reach further, because that member may have acknowledged them.
+ * How many equal votes this member requires, or 0 if it must abstain. A member with `unchecked` writes abstains until
+ * an operator has removed all others, because another member may have acknowledged a different result.
  */
 const neededBy = (gate: VersionGate, others: ReadonlyArray<string>): number => {
-  const uncheckedFrom = gate.record?.uncheckedFrom ?? 0
-  const standings = others.map((each) => gate.standings.get(each))
-  const voting = standings.filter((each) => each === undefined).length
-  if (uncheckedFrom === 0) return 1 + Math.min(voting, Math.floor((others.length + 1) / 2))
-  const isBest = standings.every((each = Infinity) => each === "silent" ? !isUnconfirmed(gate) : each <= uncheckedFrom)
-  return isBest ? 1 : 0
+  if ((gate.record?.uncheckedFrom ?? 0) > 0) return others.length === 0 ? 1 : 0
+  const voting = others.filter((each) => !gate.standings.has(each)).length
+  return 1 + Math.min(voting, Math.floor((others.length + 1) / 2))
 }
-
-export const votersIn = (members: RaftStatus["members"]): ReadonlyArray<string> =>
-  members.filter(({ isWitness, role }) => isWitness !== true && role !== "learner").map(({ id }) => id)
 
 /** Tells the other members not to wait for the votes of this member, which is shutting down. */
 export const leave = Effect.fnUntraced(function*(gate: VersionGate, raft: Node) {
@@ -79,6 +75,7 @@ export const run = (gate: VersionGate, raft: Node) => {
     )
     if (Option.isSome(yield* Effect.timeoutOption(changed, needed > 0 ? ballotTimeout : uncheckedTimeout))) return
     if (isUnconfirmed(gate)) return yield* warn(unconfirmedReason)
+    if (needed === 0 && others.every((each) => gate.standings.has(each))) yield* warn(unconfirmedReason)
     for (const each of others) gate.standings.set(each, "silent")
   })
   return Effect.forever(Effect.gen(function*() {

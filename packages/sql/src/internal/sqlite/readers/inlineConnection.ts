@@ -3,6 +3,7 @@
  * the caller falls back to a reader process.
  */
 import { DatabaseSync, type StatementSync } from "node:sqlite"
+import { keysOf } from "../../statements/protocol/numberedKeys.ts"
 import type { Request, ResultSet, Row } from "../../statements/protocol/statement.ts"
 import { recordOf } from "../compiled/rowChunks.ts"
 import { valuesOf } from "../semantics/preparedStatement.ts"
@@ -55,11 +56,12 @@ export class InlineConnection {
       database.limits.length = Math.min(maxRowBytes, Math.floor(maxResultRowBytes / names.length))
       statement.setReadBigInts(bigints)
       iterator = statement.iterate(...params)
+      const keys = keysOf(names, form)
       const rows: Array<Row> = []
       for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
         if (rows.length > 0 && this.#now() > deadline) throw overdue
         const values = valuesOf(next.value)
-        rows.push(form === "values" ? values : recordOf(names, values))
+        rows.push(form === "values" ? values : recordOf(keys, values))
       }
       return { rows }
     } catch {

@@ -2,6 +2,7 @@
 import * as Text from "effect-raft/shared/Text"
 import type { StatementSync } from "node:sqlite"
 import type { StatementKind } from "../../statements/parsing/statementKind.ts"
+import { keysOf } from "../../statements/protocol/numberedKeys.ts"
 import type { Request, ResultSet, Row, Value } from "../../statements/protocol/statement.ts"
 import { maxResultBytes, memoryOf, recordOf, ResultTooLarge } from "../compiled/rowChunks.ts"
 import type { StatementAccess } from "../compiled/statementAccess.ts"
@@ -54,11 +55,13 @@ export class PreparedStatement {
     const statement = this.#statement
     statement.setReadBigInts(bigints)
     if (this.hasColumns) {
-      statement.setReturnArrays(isCapped || form === "values")
-      return { rows: isCapped ? this.#capped(request) : statement.all(...bindable(params)) }
+      const isIterated = isCapped || form === "numbered"
+      statement.setReturnArrays(isIterated || form === "values")
+      if (!isIterated) return { rows: statement.all(...bindable(params)) }
+      return { rows: this.#collect(request, isCapped ? maxResultBytes : Infinity) }
     }
     const { changes, lastInsertRowid } = statement.run(...bindable(params))
-    if (form !== "raw") return { rows: [] }
+    if (form === "rows" || form === "values") return { rows: [] }
     // Report 0 changes unless the statement is DML. SQLite would report the previous statement's count.
     return { rows: [], written: { changes: this.kind === "change" ? changes : 0, lastInsertRowid } }
   }
@@ -71,7 +74,8 @@ export class PreparedStatement {
   }
 
   /** Reads rows as arrays, because Node's iterator builds a record at twice the cost. */
-  #capped({ form, params }: Request): ReadonlyArray<Row> {
+  #collect({ form, params }: Request, maxBytes: number): ReadonlyArray<Row> {
+    const keys = keysOf(this.#names, form)
     const iterator: Iterator<Row> = this.#statement.iterate(...bindable(params))
     const rows: Array<Row> = []
     let bytes = 0
@@ -79,8 +83,8 @@ export class PreparedStatement {
       for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
         const values = valuesOf(next.value)
         bytes += memoryOf(values)
-        if (bytes > maxResultBytes) throw new ResultTooLarge()
-        rows.push(form === "values" ? values : recordOf(this.#names, values))
+        if (bytes > maxBytes) throw new ResultTooLarge()
+        rows.push(form === "values" ? values : recordOf(keys, values))
       }
       return rows
     } catch (error) {

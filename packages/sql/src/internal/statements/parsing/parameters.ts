@@ -55,9 +55,15 @@ export const bindsNothing = (sql: string, params: ReadonlyArray<unknown>): boole
   params.length === 1 && Realms.isPlainObject(params[0]) && Object.keys(params[0]).length === 0 &&
   !tokensOf(sql).some(({ word }) => isParameter(word))
 
+/** The error for a parameter without a value, which SQLite would bind as NULL. */
+export const noValueFor = ({ index, name }: Slot): string =>
+  `parameter ${name ?? index + 1} has no value. To bind NULL, pass null`
+
+const absent = Symbol()
+
 /**
  * Returns the value of each slot, or an error message. As in `node:sqlite`, a leading object supplies the named
- * parameters, with or without their prefix, and a parameter without a value is NULL.
+ * parameters, with or without their prefix.
  */
 export const bind = (
   slots: ReadonlyArray<Slot>,
@@ -80,9 +86,11 @@ export const bind = (
     positional.set(index++, value)
   }
   // `?1` may refer to a named parameter.
-  return ({ index, name = taken.get(index) }) => {
-    if (named === undefined || name === undefined) return positional.has(index) ? positional.get(index) : null
+  const valueOf = ({ index, name = taken.get(index) }: Slot) => {
+    if (named === undefined || name === undefined) return positional.has(index) ? positional.get(index) : absent
     const key = [name, name.slice(1)].find((each) => Object.hasOwn(named, each))
-    return key === undefined ? null : named[key]
+    return key === undefined ? absent : named[key]
   }
+  const missing = slots.find((slot) => valueOf(slot) === absent)
+  return missing === undefined ? valueOf : noValueFor(missing)
 }

@@ -7,8 +7,11 @@
 
 export type Value = null | number | bigint | string | Uint8Array
 
-/** The result format: rows as records, rows as arrays, or SQLite's write metadata. */
-export type Form = "rows" | "values" | "raw"
+/**
+ * The result format: rows as records, rows as arrays, or SQLite's write metadata. `numbered` is `raw` with the keys of
+ * `numberedKeys.ts`, and needs feature level 5.
+ */
+export type Form = "rows" | "values" | "raw" | "numbered"
 
 export interface Request {
   readonly sql: string

@@ -11,12 +11,14 @@ import { isAdded } from "../../client/requests/scriptTransactions.ts"
 import { ClientTransaction } from "../../client/transactions/clientTransaction.ts"
 import { valuesOf } from "../../sqlite/semantics/preparedStatement.ts"
 import { whyUnsupported } from "../../sqlite/versions/runtime.ts"
-import { type Backend, Transaction, type View } from "../../statements/backend.ts"
+import { type Backend, type Failure, Transaction, type View } from "../../statements/backend.ts"
 import { noticeOf } from "../../statements/parsing/maintenance.ts"
+import { hasWord } from "../../statements/parsing/plainInsert.ts"
 import { wellFormedPragmaOf } from "../../statements/parsing/pragma.ts"
 import { Savepoints } from "../../statements/parsing/savepoints.ts"
 import { scan, tokensOf } from "../../statements/parsing/scanner.ts"
 import { kindOf } from "../../statements/parsing/statementKind.ts"
+import { namesOf } from "../../statements/protocol/numberedKeys.ts"
 import type { Rejection, Request, ResultSet, Value } from "../../statements/protocol/statement.ts"
 import { labelled, labelOf } from "../../statements/protocol/statementLabel.ts"
 import { type CascadeGuard, type Guarded, isGuard, isStructural, schemaQuery } from "./cascadeGuard.ts"
@@ -45,9 +47,13 @@ type Running<A, E = never> = Effect.Effect<A, E | SqlError.SqlError>
 
 const isRead = ({ sql }: Request): boolean => kindOf(sql) === "read"
 
+/** Makes a buffered result keep all its columns. Other writes stay `raw`, so that their row IDs cause no conflict. */
+const withNumberedKeys = (request: Request): Request =>
+  isRead(request) || hasWord(request.sql, "returning") ? { ...request, form: "numbered" } : request
+
 /**
- * Wraps a query in a subquery, which makes SQLite rename duplicate columns. A transaction returns rows as records,
- * which can hold only one column per name.
+ * Below feature level 5, wraps a query in a subquery, which makes SQLite rename duplicate columns.
+ * Delete it in the release after 0.13.0.
  */
 const withDistinctNames = (request: Request): Request => {
   const isQuery = isRead(request) && /^(?:select|with)$/.test(scan(request.sql).next().value?.word ?? "")
@@ -76,7 +82,12 @@ const changesOf = (results: Results, before = 0, savepoints = new Savepoints<num
 const emit = <E>(request: Request, { rows, written }: ResultSet, onRows: OnRows<E>): Effect.Effect<void, E> =>
   written !== undefined || request.sql === noOp
     ? Effect.void
-    : onRows({ columns: Object.keys(rows[0] ?? {}), rows: rows.map(valuesOf), isFirst: true, isLast: true })
+    : onRows({
+      columns: namesOf(Object.keys(rows[0] ?? {}), request.form),
+      rows: rows.map(valuesOf),
+      isFirst: true,
+      isLast: true
+    })
 
 /** Streams a query's rows to `onRows`. The member sends the column names as the first row. */
 const stream = Effect.fnUntraced(function*<E>(view: View, request: Request, onRows: OnRows<E>) {
@@ -108,6 +119,8 @@ export class Session {
   readonly #makeRequests: MakeRequests
   readonly #readOptions: ReadOptions
   readonly #guard: CascadeGuard | undefined
+  readonly #readLevel: Effect.Effect<number, Failure>
+  #featureLevel: number | undefined
   #open: OpenTransaction | undefined
   #failedStatement: number | undefined
   /** `PRAGMA foreign_keys = OFF` lasts for the session, as on a SQLite connection. */
@@ -116,7 +129,14 @@ export class Session {
   #isCommitting = false
   #mayHaveKeptRows = false
 
-  constructor(backend: Backend, makeRequests: MakeRequests, readOptions: ReadOptions, guard?: CascadeGuard) {
+  constructor(
+    backend: Backend,
+    makeRequests: MakeRequests,
+    readOptions: ReadOptions,
+    featureLevel: Effect.Effect<number, Failure>,
+    guard?: CascadeGuard
+  ) {
+    this.#readLevel = featureLevel
     this.#guard = guard
     this.#backend = backend
     this.#makeRequests = makeRequests
@@ -171,7 +191,7 @@ export class Session {
         return yield* this.#autocommit(sql, requests, onRows)
       }
       const { transaction } = open
-      const { checks, steps } = yield* this.#guarded(requests.map(withDistinctNames))
+      const { checks, steps } = yield* this.#guarded(requests)
       const executed = steps.length > 1 ? transaction.executeAtomically(steps) : transaction.executeAll(steps)
       const results = resultsOf(steps, yield* executed)
       open.checks.push(...checks)
@@ -252,8 +272,11 @@ export class Session {
     )
   }
 
-  #guarded(steps: ReadonlyArray<Request>): Running<Guarded> {
+  /** Prepares statements whose results are buffered. */
+  #guarded(requests: ReadonlyArray<Request>): Running<Guarded> {
     return Effect.gen({ self: this }, function*() {
+      this.#featureLevel ??= yield* Effect.catch(this.#readLevel, Errors.unavailable)
+      const steps = requests.map(this.#featureLevel >= 5 ? withNumberedKeys : withDistinctNames)
       const guard = this.#ignoresForeignKeys ? undefined : this.#guard
       const open = this.#open
       if (guard === undefined || !steps.some((step) => guard.covers(step))) return { steps, checks: [] }
@@ -285,7 +308,7 @@ export class Session {
   #runAll<E>(requests: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
     if (requests.every(({ sql }) => sql === noOp)) return Effect.void
     if (!requests.every(isRead)) {
-      const guarded = this.#guarded(requests.map(withDistinctNames))
+      const guarded = this.#guarded(requests)
       return Effect.flatMap(guarded, ({ checks, steps }) => this.#write([...steps, ...checks], onRows))
     }
     const query = (view: View, request: Request) =>

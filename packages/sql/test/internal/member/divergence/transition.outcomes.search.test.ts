@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { Consistency } from "../../../../src/internal/client/connection/connection.ts"
 import { inVirtualTime, makeCluster } from "../versions/mixedCluster.ts"
 
 const insert = "INSERT INTO t VALUES (NULL, digits())"
@@ -118,44 +119,76 @@ it.effect.each([
     assert.deepStrictEqual(yield* everywhere("SELECT n FROM u"), [[15], [15], [15]])
   })))
 
-it.effect("a member that has recomputed transactions waits for the member that acknowledged them", () =>
+/** Stops the members after an acknowledged write, and gives those in `behind` a file without it. */
+const loseLastWrite = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, behind: ReadonlyArray<string>) {
+  const cluster = yield* makeCluster(Object.fromEntries(ids.map((id) => [id, 15])))
+  const { files, node, start } = cluster
+  const full = ids.filter((id) => id !== "w")
+  const stopAll = Effect.delay(Effect.forEach(full, (id) => Effect.suspend(() => node(id).stop)), 1000)
+  yield* stopAll
+  const before = new Map(files)
+  for (const id of full) yield* start(id, 15)
+  yield* Effect.andThen(node("n1").sql.unsafe(insert), stopAll)
+  for (const id of behind) files.set(id, before.get(id)!)
+  return cluster
+})
+
+it.effect.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"] }])(
+  "a write that every file lacks waits for the version that acknowledged it: %j",
+  ({ ids }) =>
+    inVirtualTime(Effect.gen(function*() {
+      const { everywhere, logged, node, start } = yield* loseLastWrite(ids, ids)
+      for (const id of ids) yield* start(id, 17)
+      yield* Effect.sleep("20 seconds")
+      yield* Effect.flip(node("n1").sql.unsafe(values))
+      assert.isNotEmpty(logged(/^n1: .*tart this node with Node 15/))
+      yield* Effect.andThen(node("n1").stop, start("n1", 15))
+      yield* Effect.sleep("1 minute")
+      assert.deepStrictEqual(yield* everywhere(values), ids.map(() => [15]))
+    }))
+)
+
+it.effect("a member that lacks a write waits for the member that acknowledged it", () =>
   inVirtualTime(Effect.gen(function*() {
-    const { everywhere, files, node, start } = yield* makeCluster({ n1: 15, n2: 15, w: 15 })
-    yield* Effect.delay(node("n2").stop, 1000)
-    const [before, { sql }] = [files.get("n2")!, node("n1")]
-    yield* start("n2", 15)
-    const order = sql.withTransaction(Effect.all([sql`SELECT digits()`, sql.unsafe(insert)]))
-    yield* Effect.all([order, order], { concurrency: 2 })
-    yield* Effect.delay(Effect.andThen(node("n1").stop, node("n2").stop), 1000)
-    files.set("n2", before)
-    const { message } = yield* Effect.flip((yield* start("n2", 17)).sql.unsafe(values))
-    assert.include(message, "Start or remove every member that is down")
+    const { everywhere, logged, node, start } = yield* loseLastWrite(["n1", "n2", "w"], ["n2"])
+    yield* Effect.andThen(start("n2", 17), Effect.sleep("20 seconds"))
+    yield* Effect.flip(node("n2").sql.unsafe(values))
+    assert.isNotEmpty(logged(/^n2: .*tart this node with Node 15/))
     yield* start("n1", 17)
-    assert.deepStrictEqual(yield* everywhere(values), [[15, 15], [15, 15]])
+    assert.deepStrictEqual(yield* everywhere(values), [[15], [15]])
   })))
 
-it.effect.each([
-  { name: "a member stays down", lags: { n1: 0, n2: 2 }, sum: 30 },
-  { name: "all members have missed writes", lags: { n1: 2, n2: 2, n3: 1 }, sum: 32 }
-])("the member that has recomputed least wins if $name", ({ lags, sum }) =>
+it.effect("the first upgraded member applies a write that it has missed, without copying a database", () =>
   inVirtualTime(Effect.gen(function*() {
-    const { files, node, start } = yield* makeCluster({ n1: 15, n2: 15, n3: 15 })
-    const [ids, history] = [["n1", "n2", "n3"], new Array<typeof files>()]
-    const fill = "INSERT INTO t WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 5000) SELECT i, 0 FROM c"
-    for (const statement of [fill, ...[2000, 3000].map((id) => `UPDATE t SET n = digits() WHERE id = ${id}`)]) {
-      for (const id of history.length > 0 ? ids : []) yield* start(id, 15)
-      yield* Effect.andThen(node("n1").sql.unsafe(statement), Effect.sleep(1000))
-      for (const id of ids) yield* node(id).stop
-      history.unshift(new Map(files))
-    }
-    for (const [id, lag] of Object.entries(lags)) {
-      files.set(id, history[lag]!.get(id)!)
-      yield* start(id, 17)
-    }
-    yield* Effect.sleep("20 seconds")
-    for (const id of Object.keys(lags)) {
-      assert.deepStrictEqual(yield* node(id).sql`SELECT sum(n) FROM t`.values, [[sum]])
-    }
+    const { everywhere, logged, node, start } = yield* makeCluster({ n1: 15, n2: 15, n3: 15 })
+    yield* Effect.all([Effect.delay(node("n3").stop, 1000), node("n1").sql`INSERT INTO t VALUES (1, 7)`])
+    yield* start("n3", 17)
+    assert.deepStrictEqual(yield* everywhere(values), [[7], [7], [7]])
+    assert.isEmpty(logged(/rebuil/))
+  })))
+
+it.effect("an upgraded member without a file copies a database, although others run the log's version", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, files, logged, node, start } = yield* makeCluster({ n1: 15, n2: 15, n3: 15 })
+    yield* Effect.all([node("n1").sql.unsafe(insert), Effect.delay(node("n3").stop, 1000)])
+    files.delete("n3")
+    yield* start("n3", 17)
+    assert.deepStrictEqual(yield* everywhere(values), [[15], [15], [15]])
+    assert.isNotEmpty(logged(/^n3: .*it was written with SQLite version 3.15/))
+  })))
+
+it.effect("a member that has recomputed a write does not make its result the cluster's", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { everywhere, logged, node, start } = yield* loseLastWrite(["n1", "n2", "w"], ["n2"])
+    yield* start("n1", 15)
+    const { sql } = yield* start("n2", 17)
+    const stale = Effect.provideService(sql.unsafe(values), Consistency, { consistency: "stale" })
+    yield* Effect.repeat(Effect.delay(stale, 1), { until: (rows) => rows.length > 0 })
+    yield* Effect.andThen(node("n1").stop, Effect.sleep("20 seconds"))
+    yield* Effect.flip(sql.unsafe(values))
+    assert.isNotEmpty(logged(/Start every member that is down/))
+    yield* start("n1", 17)
+    assert.deepStrictEqual(yield* everywhere(values), [[15], [15]])
   })))
 
 it.effect("transactions that only read differently formatted text commit on all members, and stay serializable", () =>
