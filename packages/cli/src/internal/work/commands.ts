@@ -1,4 +1,4 @@
-/** `effect-raft work` and `effect-raft retry`: inspect and retry the work of `SqlQueue`, cron and the stores. */
+/** `effect-raft work`, `retry` and `delete`: the commands for the work of `SqlQueue`, cron and the stores. */
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -11,7 +11,7 @@ import * as Parameters from "../inspection/parameters.ts"
 import { escaped } from "../terminal/escape.ts"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
-import { messageOf, Skipped, type Source, targetOf } from "./source.ts"
+import { messageOf, nothingRemoved, Skipped, type Source, targetOf } from "./source.ts"
 import * as WorkReport from "./workReport.ts"
 
 /** The sources define typed services, whose codecs would otherwise be built at the start of every command. */
@@ -109,4 +109,38 @@ export const retry = Command.make(
     { command: "effect-raft retry Order 4f9c4375fb51", description: "Retry after fixing the cause" },
     { command: "effect-raft retry report 2026-03-01T04:00:00.000Z", description: "Run a cron job's occurrence again" }
   ])
+)
+
+export const remove = Command.make(
+  "delete",
+  {
+    name: Argument.String("name").pipe(Argument.withDescription("Name of the work, as listed by `effect-raft work`")),
+    id: Argument.String("id").pipe(Argument.withDescription("ID of the job, workflow execution or entity")),
+    json: Output.flag,
+    ...Connect.flags
+  },
+  Connect.handler(Effect.fnUntraced(function*(cluster, { id, json, name }) {
+    const target = yield* targetOf(cluster)
+    const { failure, values, warnings } = yield* fromEach(
+      (yield* loadSources).all(),
+      (source) => source.remove?.(target, name, id) ?? Effect.succeed(nothingRemoved)
+    )
+    const deleted = values.flatMap((removal) => removal.deleted)
+    const refusals = values.flatMap((removal) => removal.refusals).join("; ")
+    if (deleted.length === 0) {
+      const notFound = `found no job, workflow or entity ${name} with ID ${id}`
+      return yield* failure ?? nothingChanged(escaped(refusals || notFound))
+    }
+    yield* Output.print(json, escaped(`Deleted ${name} ${id}.`), { deleted })
+    // Work with the same name and ID may remain in another source.
+    if (refusals !== "") return yield* new Failure({ code: 1, sentence: escaped(refusals) })
+    if (warnings.length > 0) return yield* new Failure({ code: 1 })
+  }))
+).pipe(
+  Command.withShortDescription("Delete a job or a workflow"),
+  Command.withDescription(
+    "Deletes a job of SqlQueue, or a job, a workflow or an entity's requests in @effect-raft/stores, with its payload "
+      + `and results. Running work is refused. This cannot be undone. ${HelpText.exitCodes}`
+  ),
+  Command.withExamples([{ command: "effect-raft delete mail welcome-17", description: "Delete a failed job" }])
 )

@@ -1,4 +1,4 @@
-/** What `work` and `retry` need from each place that keeps background work: the stores, `SqlQueue` and cron. */
+/** What the commands need from each place that keeps background work: the stores, `SqlQueue` and cron. */
 import type * as Overview from "@effect-raft/stores/Overview"
 import type { RaftStatus } from "effect-raft/Raft"
 import * as Data from "effect/Data"
@@ -32,7 +32,15 @@ export interface Listing {
 
 export const empty: Listing = { work: [], failures: [] }
 
-export type Retried = Pick<FailedWork, "id" | "kind" | "name" | "table">
+export type Item = Pick<FailedWork, "id" | "kind" | "name" | "table">
+
+export interface Removal {
+  readonly deleted: ReadonlyArray<Item>
+  /** One sentence for each item that was found and kept. */
+  readonly refusals: ReadonlyArray<string>
+}
+
+export const nothingRemoved: Removal = { deleted: [], refusals: [] }
 
 /** A cluster, and its members that hold data and have responded. */
 export interface Target extends Cluster {
@@ -50,7 +58,9 @@ export interface Source {
   /** Names the work in a message. */
   readonly title: string
   readonly list: (target: Target) => Request<Listing>
-  readonly retry: (target: Target, name: string, id: string) => Request<ReadonlyArray<Retried>>
+  readonly retry: (target: Target, name: string, id: string) => Request<ReadonlyArray<Item>>
+  /** Absent if the source keeps no payloads. */
+  readonly remove?: (target: Target, name: string, id: string) => Request<Removal>
 }
 
 /** How long the other members may take to respond after the first one, in milliseconds. */

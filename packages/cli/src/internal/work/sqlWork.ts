@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as DataMembers from "../console/dataMembers.ts"
 import { sqlPart } from "../diagnostics/recoveryReach.ts"
-import { empty, messageOf, Skipped, type Source, type Target } from "./source.ts"
+import { empty, messageOf, nothingRemoved, Skipped, type Source, type Target } from "./source.ts"
 
 const kind = "queue"
 
@@ -44,5 +44,14 @@ export const source: Source = {
     if (!runsSql(target)) return []
     const { session, SqlOperator } = yield* open(target, true)
     return (yield* SqlOperator.retryJob(session, name, id)).map((table) => ({ kind, name, id, table }))
+  }),
+  remove: Effect.fnUntraced(function*(target, name, id) {
+    if (!runsSql(target)) return nothingRemoved
+    const { session, SqlOperator } = yield* open(target, true)
+    const { deleted, running } = yield* SqlOperator.deleteJob(session, name, id)
+    return {
+      deleted: deleted.map((table) => ({ kind, name, id, table })),
+      refusals: running.map((table) => `cannot delete ${name} ${id} from ${table}: a worker holds it. Wait for it`)
+    }
   })
 }

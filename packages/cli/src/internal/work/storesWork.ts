@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { load } from "../load.ts"
 import * as ServiceClient from "./serviceClient.ts"
-import { empty, type FailedWork, type Retried, type Source, type Target } from "./source.ts"
+import { empty, type FailedWork, type Item, nothingRemoved, type Source, type Target } from "./source.ts"
 
 /** One query that every release of the stores has. It is declared here because the package may not be installed. */
 class Queues extends Replicated.Service<Queues>()("effect-raft/stores/Queues", {
@@ -56,8 +56,26 @@ export const make = ({ activities = [], showsRedacted = false }: Options): Sourc
       const failed = (yield* stores.failures).find((each) => each.name === name && each.id === id)
       if (failed === undefined || activities.length > 0 && failed.kind !== "workflow") return []
       const count = yield* stores.retry(activities.length === 0 ? failed : { ...failed, activities })
-      return count > 0 ? [{ kind: failed.kind, name, id } satisfies Retried] : []
+      return count > 0 ? [{ kind: failed.kind, name, id } satisfies Item] : []
     })
     return yield* ServiceClient.using(target, stores.layerClient, retry)
+  }),
+  remove: Effect.fnUntraced(function*(target, name, id) {
+    const stores = yield* storesOf(target)
+    if (stores === undefined) return nothingRemoved
+    const remove = Effect.gen(function*() {
+      const deleted: Array<Item> = []
+      const refusals: Array<string> = []
+      for (const { kind } of (yield* stores.work).filter((each) => each.name === name)) {
+        const isDeleted = yield* Effect.catchTag(
+          stores.remove({ kind, name, id }),
+          "NotDeleted",
+          ({ message }) => Effect.as(Effect.sync(() => refusals.push(message)), false)
+        )
+        if (isDeleted) deleted.push({ kind, name, id })
+      }
+      return { deleted, refusals }
+    })
+    return yield* ServiceClient.using(target, stores.layerClient, remove)
   })
 })

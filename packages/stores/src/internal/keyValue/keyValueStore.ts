@@ -7,10 +7,12 @@ import * as Equal from "effect/Equal"
 import * as Layer from "effect/Layer"
 import * as KeyValueStore from "effect/persistence/KeyValueStore"
 import * as Result from "effect/Result"
+import { hasEntryShape } from "./cacheEntries.ts"
 import * as Expiration from "./expiration.ts"
 import { Keys } from "./keysService.ts"
-import type { Value } from "./keysState.ts"
+import { reserved, type Value } from "./keysState.ts"
 import * as Pagination from "./pagination.ts"
+import * as StorePrefix from "./storePrefix.ts"
 
 const toValue = (value: string | Uint8Array): Value =>
   typeof value === "string" ? { text: value, isBinary: false } : { text: Base64.encode(value), isBinary: true }
@@ -20,9 +22,14 @@ const textOf = ({ text }: Value): string => text
 const bytesOf = ({ isBinary, text }: Value): Uint8Array =>
   isBinary ? Result.getOrThrow(Base64.decode(text)) : Text.encode(text)
 
+const checkKey = (key = "") =>
+  key.startsWith(reserved)
+    ? Effect.die(new RangeError(`a key must not start with ${JSON.stringify(reserved)}`))
+    : Effect.void
+
 /** Maps failures to `KeyValueStoreError`, including the defect raised for a command that is too large for the log. */
 const mapErrors = (method: string, key?: string) => <A, E>(effect: Effect.Effect<A, E>) =>
-  effect.pipe(
+  Effect.andThen(checkKey(key), effect).pipe(
     Effect.catchDefect(Effect.fail),
     Effect.mapError((cause) =>
       new KeyValueStore.KeyValueStoreError({
@@ -70,7 +77,11 @@ export const layer: Layer.Layer<KeyValueStore.KeyValueStore, never, Keys> = Laye
   KeyValueStore.KeyValueStore,
   Effect.gen(function*() {
     const keys = yield* Keys
-    const set = yield* Expiration.makeSet(keys)
+    const storePrefix = StorePrefix.make(keys, "own")
+    const setValue = yield* Expiration.makeSet(keys)
+    const set = (key: string, value: Value) =>
+      hasEntryShape(value) ? Effect.flatMap(storePrefix, (start) => setValue(start + key, value)) : setValue(key, value)
+    const clear = (prefix: string) => Effect.flatMap(storePrefix, (start) => Pagination.clear(keys, start + prefix))
     const modifyText = modifyWith(keys, textOf)
     const modifyBytes = modifyWith(keys, bytesOf)
     return KeyValueStore.make({
@@ -78,9 +89,10 @@ export const layer: Layer.Layer<KeyValueStore.KeyValueStore, never, Keys> = Laye
       getUint8Array: (key) =>
         Effect.map(mapErrors("getUint8Array", key)(keys.Get({ key })), (found) => found && bytesOf(found)),
       set: (key, value) => mapErrors("set", key)(set(key, toValue(value))),
-      remove: (key) => mapErrors("remove", key)(keys.Remove({ key })),
-      clear: mapErrors("clear")(Pagination.clear(keys, "")),
-      clearPrefix: (prefix) => mapErrors("clearPrefix")(Pagination.clear(keys, prefix)),
+      remove: (key) =>
+        mapErrors("remove", key)(Effect.flatMap(storePrefix, (start) => keys.Remove({ key: start + key }))),
+      clear: mapErrors("clear")(clear("")),
+      clearPrefix: (prefix) => mapErrors("clearPrefix", prefix)(clear(prefix)),
       size: mapErrors("size")(keys.Size()),
       keys: mapErrors("keys")(Pagination.list(keys)),
       modify: (key, f) => mapErrors("modify", key)(modifyText(key, f)),

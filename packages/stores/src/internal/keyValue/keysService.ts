@@ -5,7 +5,9 @@
  */
 import * as Replicated from "effect-raft/Replicated"
 import { EncodedText } from "effect-raft/shared/EncodedText"
+import * as StateUpgrades from "effect-raft/shared/StateUpgrades"
 import * as Schema from "effect/Schema"
+import * as CacheEntries from "./cacheEntries.ts"
 import * as States from "./keysState.ts"
 
 const { Array: List, Boolean: Flag, Finite, Int, optionalKey, String: Text, Struct, UndefinedOr, Void } = Schema
@@ -33,11 +35,14 @@ const takeFitting = <A>(items: Iterable<A>, lengthOf: (item: A) => number): Read
 /** The maximum number of values that one `ClearSome` removes. */
 const clearBatchSize = 2000
 
+const expiryOf = (millis: number | undefined, now: number) => millis === undefined ? undefined : now + millis
+
 /** The replicated service behind `KeyValueStore` and `BackingPersistence`. */
 export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", {
-  state: States.KeysState,
+  state: StateUpgrades.register(States.KeysState, CacheEntries.separate),
   commands: {
     Set: Replicated.command({ payload: { key: Text, value: Value, millis }, success: Void }),
+    /** Stores entries of a cache. */
     SetMany: Replicated.command({ payload: { entries: List(Struct({ key: Text, text: EncodedText, millis })) } }),
     /** Compare-and-swap: replaces the value if it equals `before`. Otherwise returns the current value as `found`. */
     Replace: Replicated.command({
@@ -52,7 +57,7 @@ export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", 
   },
   queries: {
     Get: Replicated.query({ payload: { key: Text }, success: UndefinedOr(Value) }),
-    /** The values of `keys`, in order. The list ends early if the response is full. */
+    /** The cache entries of `keys`, in order. The list ends early if the response is full. */
     GetMany: Replicated.query({ payload: { keys: List(Text) }, success: List(UndefinedOr(EncodedText)) }),
     Size: Replicated.query({ success: Int }),
     /** The keys after `after` in sorted order, as many as fit in the response. */
@@ -63,27 +68,24 @@ export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", 
     States.initial,
     {
       Set: (state, { key, millis, value }, _, now) => [
-        millis === undefined ? States.set(state, key, value) : States.setUntil(state, key, value, now + millis),
+        CacheEntries.set(state, key, value, expiryOf(millis, now)),
         undefined
       ],
       SetMany: (state, { entries }, _, now) => [
-        entries.reduce((next, { key, millis, text }) => {
-          const value = { text, isBinary: false }
-          return millis === undefined ? States.set(next, key, value) : States.setUntil(next, key, value, now + millis)
-        }, state),
+        entries.reduce(
+          (next, { key, millis, text }) => CacheEntries.setEntry(next, key, text, expiryOf(millis, now)),
+          state
+        ),
         undefined
       ],
       Replace: (state, { after, before, key }) => {
         const found = States.find(state, key)
         const isReplaced = found?.text === before.text && found.isBinary === before.isBinary
-        return [isReplaced ? States.set(state, key, after) : state, { isReplaced, found }]
+        return [isReplaced ? CacheEntries.setOwn(state, key, after) : state, { isReplaced, found }]
       },
-      Remove: (state, { key }) => [States.remove(state, key), undefined],
-      Clear: (state, { prefix }) => [States.clear(state, prefix), undefined],
-      ClearSome: (state, { prefix }) => {
-        const left = States.clear(state, prefix, clearBatchSize)
-        return [left, States.size(state) - States.size(left) === clearBatchSize]
-      },
+      Remove: (state, { key }) => [CacheEntries.remove(state, key), undefined],
+      Clear: (state, { prefix }) => [CacheEntries.clear(state, prefix)[0], undefined],
+      ClearSome: (state, { prefix }) => CacheEntries.clear(state, prefix, clearBatchSize),
       Get: (state, { key }) => States.find(state, key),
       GetMany: (state, { keys }) => takeFitting(valuesOf(state, keys), (text) => text?.length ?? 0),
       Size: States.size,
@@ -96,5 +98,5 @@ export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", 
 }
 
 function* valuesOf(state: States.KeysState, keys: ReadonlyArray<string>): Generator<string | undefined, void> {
-  for (const key of keys) yield States.find(state, key)?.text
+  for (const key of keys) yield CacheEntries.findEntry(state, key)
 }

@@ -15,7 +15,9 @@ const { Boolean: Flag, Finite, optionalKey, String: Text, Struct, Tuple, Union }
 export const Value = Struct({ text: EncodedText, isBinary: Flag })
 export type Value = typeof Value.Type
 
-const Stored = Struct({ ...Value.fields, until: optionalKey(Finite) })
+/** For `isOwn`, see `cacheEntries.ts`. */
+const Stored = Struct({ ...Value.fields, until: optionalKey(Finite), isOwn: optionalKey(Flag) })
+export type Stored = typeof Stored.Type
 
 export const KeysState = SortedMap.schema(Union([Text, Tuple([Finite, Text])]), Stored)
 export type KeysState = typeof KeysState.Type
@@ -27,44 +29,49 @@ const expiryIndexStart: ReadonlyArray<never> = []
 
 const expiryMarker: Value = { text: "", isBinary: false }
 
+/** The prefix of the keys that `KeyValueStore` neither lists nor accepts. */
+export const reserved = "\u0000effect-raft/"
+
+/** The first string after those that start with `reserved`. */
+const afterReserved = "\u0000effect-raft0"
+
+export const stored = (state: KeysState, key: string): Stored | undefined =>
+  Option.getOrUndefined(SortedMap.get(state, key))
+
 export const find = (state: KeysState, key: string): Value | undefined => {
-  const stored = Option.getOrUndefined(SortedMap.get(state, key))
-  return stored && { text: stored.text, isBinary: stored.isBinary }
+  const found = stored(state, key)
+  return found && { text: found.text, isBinary: found.isBinary }
 }
 
 const withoutExpiry = (state: KeysState, key: string): KeysState => {
-  const until = Option.getOrUndefined(SortedMap.get(state, key))?.until
+  const until = stored(state, key)?.until
   return until === undefined ? state : SortedMap.remove(state, [until, key])
 }
 
 export const remove = (state: KeysState, key: string): KeysState => SortedMap.remove(withoutExpiry(state, key), key)
 
-export const set = (state: KeysState, key: string, value: Value): KeysState =>
-  SortedMap.set(withoutExpiry(state, key), key, value)
+/** Sets a value, which expires at the time `until` if that is given. */
+export const set = (state: KeysState, key: string, value: Stored, until?: number): KeysState =>
+  until === undefined
+    ? SortedMap.set(withoutExpiry(state, key), key, value)
+    : SortedMap.set(SortedMap.set(withoutExpiry(state, key), key, { ...value, until }), [until, key], expiryMarker)
 
-/** Sets a value that expires at time `until`. */
-export const setUntil = (state: KeysState, key: string, value: Value, until: number): KeysState =>
-  SortedMap.set(SortedMap.set(withoutExpiry(state, key), key, { ...value, until }), [until, key], expiryMarker)
-
-export const size = (state: KeysState): number => SortedMap.countBefore(state, expiryIndexStart)
+/** The number of keys that are not reserved. */
+export const size = (state: KeysState): number =>
+  SortedMap.countBefore(state, expiryIndexStart) - SortedMap.countBefore(state, afterReserved) +
+  SortedMap.countBefore(state, reserved)
 
 /** The keys from `first` onward, in order. */
-export function* names(state: KeysState, first = ""): Generator<string, void> {
-  for (const [key] of SortedMap.range(state, { from: first, to: expiryIndexStart })) {
+export function* allNames(state: KeysState, first: string, end?: string): Generator<string, void> {
+  for (const [key] of SortedMap.range(state, { from: first, to: end ?? expiryIndexStart })) {
     if (typeof key === "string") yield key
   }
 }
 
-/** Removes up to `limit` values whose keys start with `prefix`. */
-export const clear = (state: KeysState, prefix: string, limit = Number.POSITIVE_INFINITY): KeysState => {
-  if (prefix === "" && limit >= size(state)) return initial
-  let next = state
-  let left = limit
-  for (const key of names(state, prefix)) {
-    if (!key.startsWith(prefix) || left-- <= 0) break
-    next = remove(next, key)
-  }
-  return next
+/** Like `allNames`, without the reserved keys. */
+export function* names(state: KeysState, first: string): Generator<string, void> {
+  if (first < reserved) yield* allNames(state, first, reserved)
+  yield* allNames(state, first < afterReserved ? afterReserved : first)
 }
 
 export const due = (state: KeysState): number => {

@@ -210,6 +210,17 @@ export const retry = (
   return [enqueue(state, { ...failed, attempts: 0 }, now), true]
 }
 
+/** An element with a generated ID leaves a tombstone, so that a retried `Add` cannot bring it back. */
+export const discard = (state: QueuesState, { id, queue }: Payload<"Delete">, now: number) => {
+  const element = find(state, queue, id)
+  if (element === undefined || element.status === "over") return [state, "missing"] as const
+  if (element.status === "taken") return [state, "running"] as const
+  const next = element.isSingle === true
+    ? put(state, finished(element, now))
+    : remove(recordOffer(Deduplication.refresh(state, now), element), element)
+  return [notifyWorkers(next, queue, now), "deleted"] as const
+}
+
 export const forget = (state: QueuesState, { age, limit, status }: Payload<"Forget">, now: number) => {
   let next = Deduplication.refresh(state, now)
   let count = 0

@@ -89,6 +89,7 @@ export class Queues
       Settle: (state, request, _, now) => [QueueHandlers.settle(state, request, now), undefined],
       Forget: (state, request, _, now) => QueueHandlers.forget(state, request, now),
       Retry: (state, request, _, now) => QueueHandlers.retry(state, request, now),
+      Delete: (state, request, _, now) => QueueHandlers.discard(state, request, now),
       IsReady: (state, { queue }) => QueueHandlers.isReady(state, queue),
       HasNew: (state, { queue }) => QueueHandlers.hasNew(state, queue),
       IsHeld: (state, { ticket }) => byTicket(state, ticket) !== undefined,

@@ -1,4 +1,4 @@
-/** What an operator sees of the job tables, and the retry of a failed job. Members need no support for either. */
+/** What an operator sees of the job tables, and how to retry or delete a job. Members need no support for it. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as JobCounts from "../../client/queue/jobCounts.ts"
@@ -53,4 +53,23 @@ export const retryJob = Effect.fnUntraced(function*(session: Session, queue: str
     if ((yield* rowsOf(session, update)).length > 0) retried.push(table)
   }
   return retried
+})
+
+export const deleteJob = Effect.fnUntraced(function*(session: Session, queue: string, id: string) {
+  const isJob = `id = ${literal(id)} AND queue_name = ${literal(queue)}`
+  const deleted: Array<string> = []
+  const running: Array<string> = []
+  for (const table of yield* tablesOf(session)) {
+    const exists = Effect.map(
+      rowsOf(session, `SELECT 1 FROM ${quote(table)} WHERE ${isJob}`),
+      (rows) => rows.length > 0
+    )
+    // A wrong name or ID must write nothing to the log.
+    if (!(yield* exists)) continue
+    const isIdle = "(state <> 'pending' OR acquired_by IS NULL)"
+    const rows = yield* rowsOf(session, `DELETE FROM ${quote(table)} WHERE ${isJob} AND ${isIdle} RETURNING 1`)
+    if (rows.length > 0) deleted.push(table)
+    else if (yield* exists) running.push(table)
+  }
+  return { deleted, running }
 })

@@ -3,19 +3,16 @@ import type * as Envelope from "effect/cluster/Envelope"
 import type * as Reply from "effect/cluster/Reply"
 import * as Snowflake from "effect/cluster/Snowflake"
 import type { Payload } from "./mailboxesApi.ts"
-import { isOfCronJob, isOfWorkflow, isRun } from "./workflows.ts"
+import { isOfCronJob, isOfWorkflow, isRun, parentKey } from "./workflows.ts"
 
 export const shardOf = ({ group, id }: Envelope.Encoded["address"]["shardId"]): string => `${group}:${id}`
-
-/** The payload field in which a child workflow references its parent. */
-const parent = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
 
 /** Whether a request starts new work, as opposed to continuing a workflow or cron job. */
 export const isNewWork = ({ address, payload, tag }: Envelope.PartialRequestEncoded): boolean => {
   const target = { type: address.entityType, tag }
   if (isOfCronJob(target)) return false
   if (!isOfWorkflow(target)) return true
-  const isChild = typeof payload === "object" && payload !== null && parent in payload
+  const isChild = typeof payload === "object" && payload !== null && parentKey in payload
   return isRun(target) && !isChild
 }
 

@@ -74,6 +74,16 @@ const keysWith = (
   return after === undefined ? HashMap.remove(keys, key) : HashMap.set(keys, key, id)
 }
 
+/** Drops the recorded parents of a deleted request. */
+const withoutParents = (state: MailboxesState, id: string): MailboxesState => {
+  if (state.family === undefined) return state
+  let { parents } = state.family
+  for (const [key] of SortedMap.range(parents, { from: [id], to: [`${id}\u0000`] })) {
+    parents = SortedMap.remove(parents, key)
+  }
+  return parents === state.family.parents ? state : { ...state, family: { ...state.family, parents } }
+}
+
 /** Inserts or replaces a request, or deletes it if `after` is undefined. */
 export const putRequest = (state: MailboxesState, id: string, after: Request | undefined): MailboxesState => {
   const before = find(state, id)
@@ -81,7 +91,7 @@ export const putRequest = (state: MailboxesState, id: string, after: Request | u
   updateDeliveryQueue(state.requests, requests, id, before, after)
   const isDeleted = before !== undefined && after === undefined
   return {
-    ...isDeleted ? Deduplication.add(state, deduplicationIdOf({ id, text: before.text })) : state,
+    ...isDeleted ? Deduplication.add(withoutParents(state, id), deduplicationIdOf({ id, text: before.text })) : state,
     requests,
     keys: keysWith(state, id, before, after),
     entities: reindex(state.entities, entityOf(id, before), entityOf(id, after), null),

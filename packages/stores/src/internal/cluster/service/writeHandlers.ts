@@ -7,6 +7,7 @@ import { deduplicationIdOf } from "../../digest.ts"
 import { find, idsOf, putRequest } from "./indexes.ts"
 import { AlreadyAnswered, Full, IdTaken, LockLost, type Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
+import * as Parents from "./parents.ts"
 import { lastReplyOf } from "./readHandlers.ts"
 import { keepUntil } from "./retention.ts"
 import { ownerOf } from "./runnerHandlers.ts"
@@ -34,7 +35,7 @@ export const save = (state: MailboxesState, { id, limit, ...request }: Payload<"
   // Ignore an identical request, which is a retry after a lost response.
   if (known?.text === request.text) return [state, null]
   const saved = request.key === null ? null : byKey(state, request.key)
-  if (saved !== null) return [state, saved]
+  if (saved !== null) return [Parents.record(state, saved.original, request), saved]
   // If this is a retry of a request that has since been deleted, do not store it again.
   if (Deduplication.has(state, deduplicationIdOf({ id, text: request.text }))) {
     return [state, { original: id, last: null }]
@@ -124,7 +125,7 @@ export const reply = (state: MailboxesState, { replies, retention, runner }: Pay
   if (rejected !== undefined && (state.hasAtomicReplies === true || next === state)) {
     return Result.fail(new AlreadyAnswered({ request: rejected }))
   }
-  return [next, undefined] as const
+  return [Parents.withRetention(next, retention), undefined] as const
 }
 
 /** An interrupt applies to the request's next run only if it arrived after the previous run's exit. */
