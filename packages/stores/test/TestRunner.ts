@@ -26,7 +26,7 @@ export const layer = (options: Stores.Options = {}) =>
 
 /** The same runner at feature level 4, until `finalize`. */
 export const layerUnfinalized = (options: Stores.Options = {}) =>
-  Layer.provide(layer(options), RaftConfig.layer({ featureLevel: 4 }))
+  Layer.provide(layer(options), Layer.orDie(RaftConfig.layer({ featureLevel: 4 })))
 
 export const finalize = Effect.flatMap(Operator.connect({ members }), (operator) => operator.node("n1").finalize).pipe(
   Effect.scoped,
