@@ -89,8 +89,8 @@ export const erasure: ReadonlyArray<Row> = [
   {
     name: "dry-run-erases",
     file: "cli/erase.ts",
-    find: "dryRun ? plan.members",
-    replace: "false ? plan.members",
+    find: "dryRun ? plan :",
+    replace: "false ? plan :",
     removes: "changes nothing in the dry run of an erasure",
     test: cli
   },
@@ -101,6 +101,14 @@ export const erasure: ReadonlyArray<Row> = [
     replace: "false",
     removes: "refuses to erase a log that cannot be compacted",
     test: cli
+  },
+  {
+    name: "erase-keeps-stored-results",
+    file: "sql/controlCommands.ts",
+    find: "commits.dropReplies()",
+    replace: "",
+    removes: "erases the stored results of remote writes",
+    test: "packages/sql/test/internal/sqlite/connection/commitTable.test.ts"
   },
   {
     name: "purge-accepts-an-uncompacted-log",

@@ -16,8 +16,8 @@ export const ids = ["n1", "n2", "n3"]
 
 export const markers = { typed: "typed.marker@example.com", sql: "sql.marker@example.com" }
 
-/** The first two steps of the guide. */
-const deletion: ReadonlyArray<Request> = [{ remove: 1 }, { sql: "DELETE FROM users WHERE id = 1" }, { sql: "VACUUM" }]
+/** The first step of the guide. */
+const deletion: ReadonlyArray<Request> = [{ remove: 1 }, { sql: "DELETE FROM users WHERE id = 1" }]
 
 export const run = (...args: ReadonlyArray<string>) => Effect.provide(effectRaft(...args), TestConsole.layer)
 
@@ -80,7 +80,6 @@ export const make = Effect.fnUntraced(function*(storage: Settings["storage"], pr
   yield* send({ save: 2, email: "kept@example.com" })
 
   const deleteMarkers = Effect.forEach(deletion, (request) => node("n1").send(request))
-  /** The archive may grow meanwhile, because a member takes a snapshot after `VACUUM`. */
   const archived = () => filesWith(markers.typed).filter((file) => /\.(?:base|entries)$/.test(file))
   return { archived, root, start, node, cli, succeed, filesWith, deleteMarkers }
 })

@@ -18,3 +18,13 @@ it.live("names a member on 0.11.0, and deletes no archive", () =>
     assert.strictEqual(code, 2)
     assert.includeMembers(archived(), before)
   }))
+
+it.live("rewrites the database of a member on 0.12.0, and lists it because that member cannot confirm", () =>
+  Effect.gen(function*() {
+    const n2 = join(copyPrograms("e80ff1f", [sources.erasure]), "ErasureMember.ts")
+    const { deleteMarkers, filesWith, succeed } = yield* Cluster.make("FileStorage", { n2 })
+    yield* deleteMarkers
+    const out = yield* succeed("erase", "--delete-archive")
+    assert.deepStrictEqual(out.match(/n\d: the SQL database/g), ["n2: the SQL database"])
+    assert.deepStrictEqual(Object.values(Cluster.markers).flatMap(filesWith), [])
+  }))

@@ -37,6 +37,14 @@ export const hasContentOption = (definition: string): boolean => {
   return isFts5(definition) && tokens.some((word, at) => "content".startsWith(word) && tokens[at + 1] === "=")
 }
 
+/** The `content` option of an FTS4 or FTS5 table: empty if it is contentless, and undefined if it has its own. */
+export const contentOf = (definition: string): string | undefined => {
+  if (!["fts4", "fts5"].includes(moduleIn(definition))) return undefined
+  const tokens = tokensOf(definition)
+  const at = tokens.findIndex(({ word }, at) => "content".startsWith(word) && tokens[at + 1]?.word === "=")
+  return at < 0 ? undefined : unquoted(tokens[at + 2]).replace(/^[,)]$/, "")
+}
+
 /** Whether the database has `ANALYZE` statistics. */
 export const hasStatistics = (database: DatabaseSync): boolean =>
   namesWhere(database, "name = 'sqlite_stat1'").length > 0

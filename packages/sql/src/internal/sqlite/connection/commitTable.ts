@@ -19,7 +19,7 @@ const horizons = `${ownTable}_horizons`
 
 /**
  * A commit's `reply` column holds the encoded reply if it is short. For a longer reply it holds a `position` in the
- * replies table, or null if the reply was too large to store.
+ * replies table, or null if the reply was too large to store or has been erased.
  */
 export const commitSchema: ReadonlyArray<string> = [
   `CREATE TABLE ${commits} (sequence INTEGER PRIMARY KEY, id TEXT NOT NULL, second INTEGER NOT NULL, reply)`,
@@ -28,6 +28,13 @@ export const commitSchema: ReadonlyArray<string> = [
   `CREATE TABLE ${replies} (position INTEGER PRIMARY KEY, reply BLOB NOT NULL)`,
   `CREATE TABLE ${horizons} (scope TEXT PRIMARY KEY, horizon INTEGER NOT NULL) WITHOUT ROWID`
 ]
+
+/** Selects a row if the database has these tables. An empty database gets them with its first command. */
+export const hasCommitTable = `SELECT 1 FROM sqlite_schema WHERE name = '${commits}'`
+
+/** Selects every stored reply. */
+export const storedReplies = `SELECT reply FROM ${commits} WHERE typeof(reply) = 'blob'
+  UNION ALL SELECT reply FROM ${replies}`
 
 /** The commit table's limits. They are part of the format, because all members must evict the same records. */
 export interface Retention {
@@ -67,7 +74,10 @@ const byTime = "#time"
 const rejection = (errcode: number, message: string): Reply => ({ rejection: { errcode, message } })
 
 const expired = rejection(commitCodes.unknown, "the commit is too old to deduplicate, and may have happened before")
-const replyLost = rejection(commitCodes.unknown, "the commit was applied before, but its result was too large to keep")
+const replyLost = rejection(
+  commitCodes.unknown,
+  "the commit has run before, but its result was too large to keep, or was erased"
+)
 
 /** The reply to a cancellation (a command with an ID and no statements), and to any later commit with that ID. */
 export const cancelled: Reply = rejection(commitCodes.cancelled, "the commit was rejected before it reached the log")
@@ -102,6 +112,12 @@ export class CommitTable {
     const insert = this.#prepare(`INSERT INTO ${commits} (id, second, reply) VALUES (?, ?, ?)`)
     const sequence = Number(insert.run(id, second, this.#store(encodeReply(reply))).lastInsertRowid)
     if (sequence % period === 0) this.#evict(sequence, second)
+  }
+
+  /** Deletes the stored replies. The IDs remain, so no repeat is applied. */
+  dropReplies(): void {
+    this.#prepare(`UPDATE ${commits} SET reply = NULL`).run()
+    this.#prepare(`DELETE FROM ${replies}`).run()
   }
 
   #isAfterHorizon(id: string): boolean {

@@ -2,7 +2,7 @@
 import * as Realms from "effect-raft/shared/Realms"
 import { DatabaseSync } from "node:sqlite"
 import { quote, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
-import { hasContentOption, moduleIn } from "../catalog.ts"
+import { contentOf, hasContentOption, moduleIn } from "../catalog.ts"
 import { ownTable, tableDenial } from "../determinism/authorizer.ts"
 import { isDeterministic } from "../determinism/errorClassification.ts"
 import { localReadDenial } from "../determinism/unreportedReads.ts"
@@ -39,8 +39,7 @@ const optionOf = ({ sql }: Definition, option: string): string | undefined => {
   return at < 0 ? undefined : unquoted(tokens[at + 2]).replace(/^[,)]$/, "")
 }
 
-const isContentless = (definition: Definition): boolean =>
-  /^fts[45]$/.test(moduleOf(definition)) && optionOf(definition, "content") === ""
+const isContentless = ({ isVirtual, sql }: Definition): boolean => isVirtual && contentOf(sql) === ""
 
 /**
  * Reads every term of the FTS3 and FTS4 indexes, and describes the indexes that cannot be read. SQLite's integrity

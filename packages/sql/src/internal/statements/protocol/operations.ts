@@ -58,3 +58,9 @@ export const verify = operation("verify", Key, Natural)
 
 /** Returns the member's hash from the comparison that started at this index, or null if the member has none. */
 export const hashAt = operation("hashAt", Natural, NullOr(Text))
+
+/** Deletes the stored results of remote writes on every member. */
+export const dropResults = operation("dropResults", Null, Null)
+
+/** Returns the log index of the member's last successful `VACUUM` since its start, or 0. */
+export const vacuumedAt = operation("vacuumedAt", Null, Natural)

@@ -122,6 +122,8 @@ export interface ControlFields {
    * failed.
    */
   readonly vacuum: { readonly failure?: string | undefined }
+  /** Deletes the stored replies of remote commits, for `effect-raft erase`. It needs feature level 5. */
+  readonly dropReplies: unknown
   /** Skips the earlier entry at this position, on members that are stuck at it. See `workers/stuckApply.ts`. */
   readonly skip: { readonly term: number; readonly index: number }
   /** Changes the queue of reservations, and not the database. `lease` is in milliseconds. */

@@ -13,7 +13,7 @@ const tablesQuery = `SELECT name FROM sqlite_schema WHERE type = 'table'
   AND sql LIKE '%queue_name%last_failure%visible_at%acquired_by%'
   AND 'idx_' || name || '_take' COLLATE NOCASE IN (SELECT name FROM sqlite_schema WHERE type = 'index') ORDER BY name`
 
-const rowsOf = Effect.fnUntraced(function*(session: Session, statement: string) {
+export const rowsOf = Effect.fnUntraced(function*(session: Session, statement: string) {
   const chunks: Array<ReadonlyArray<ReadonlyArray<unknown>>> = []
   yield* session.run(statement, ({ rows }) => Effect.sync(() => void chunks.push(rows)))
   return chunks.flat()
@@ -41,6 +41,17 @@ const describe = Effect.fnUntraced(function*(session: Session, table: string) {
 
 export const jobTables = (session: Session) =>
   Effect.flatMap(tablesOf(session), Effect.forEach((table) => describe(session, table)))
+
+/** The tables with a completed or failed job, which still has its payload. */
+export const tablesWithFinishedJobs = (session: Session) =>
+  Effect.flatMap(
+    tablesOf(session),
+    Effect.filter((table) =>
+      rowsOf(session, `SELECT 1 FROM ${quote(table)} WHERE state IN ('completed', 'failed') LIMIT 1`).pipe(
+        Effect.map((rows) => rows.length > 0)
+      )
+    )
+  )
 
 export const retryJob = Effect.fnUntraced(function*(session: Session, queue: string, id: string) {
   const isFailed = `id = ${literal(id)} AND queue_name = ${literal(queue)} AND state = 'failed'`
