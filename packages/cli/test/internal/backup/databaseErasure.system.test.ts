@@ -128,7 +128,7 @@ it.live("fails below feature level 5 only if a stored result has rows", () =>
     const { erase, filesWith, start, write } = yield* setUp
     const node = yield* start("app", { config: { featureLevel: 4 } })
     yield* Effect.provideService(Raft.ready, Raft.Raft, node.raft)
-    assert.strictEqual((yield* erase()).err, "")
+    assert.strictEqual((yield* erase()).code, 0)
     yield* write(`CREATE TABLE users (email); INSERT INTO users VALUES ('${marker}')`)
     const listed = yield* erase()
     assert.include(listed.out, "SQL: the stored results of remote writes", listed.err)
