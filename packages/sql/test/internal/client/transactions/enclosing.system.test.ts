@@ -1,4 +1,5 @@
 /** Statements that run inside a transaction, but not through its handle. */
+import * as Sql from "@effect-raft/sql"
 import * as Drizzle from "@effect-raft/sql/DrizzlePromise"
 import * as Kysely from "@effect-raft/sql/Kysely"
 import { describe, expect, it, vi } from "@effect/vitest"
@@ -76,9 +77,13 @@ describe.each(backends)("a statement beside a transaction's handle on %s", (_, b
     const reads = [
       () => drizzle.all(select),
       async () => (await drizzle.batch([drizzle.all(select), drizzle.all(select)]))[1],
-      async () => (await kysely.executeQuery(CompiledQuery.raw(select))).rows
+      async () => (await kysely.executeQuery(CompiledQuery.raw(select))).rows,
+      () =>
+        kysely.transaction().setAccessMode("read only")
+          .execute(async (trx) => (await trx.executeQuery(CompiledQuery.raw(select))).rows)
     ]
-    const effects = [sql.unsafe(select), Stream.runCollect(sql.unsafe(select).stream)]
+    const report = Effect.provideService(Sql.readOnly(Sql.readOnly(sql.unsafe(select))), SqlClient.SqlClient, sql)
+    const effects = [sql.unsafe(select), Stream.runCollect(sql.unsafe(select).stream), report]
     for (const transaction of transactions) {
       const own = callbacks.includes(transaction) ? effects.map((effect) => () => Effect.runPromise(effect)) : []
       for (const read of [...reads, ...own]) {
@@ -105,6 +110,17 @@ describe.each(backends)("a statement beside a transaction's handle on %s", (_, b
       expect(await late.catch(inspect)).toContain(refusal)
     }
     expect(await drain()).toBe(0)
+  })
+
+  test("starts a read-only transaction after it has failed", async ({ drizzle, sql }) => {
+    const report = Effect.provideService(Sql.readOnly(sql.unsafe(select)), SqlClient.SqlClient, sql)
+    const gate = Promise.withResolvers<void>()
+    let late: Promise<unknown> = Promise.resolve()
+    await drizzle.transaction(() => {
+      late = gate.promise.then(() => Effect.runPromise(report))
+      return Promise.reject(new Error("no"))
+    }).catch(() => gate.resolve())
+    expect(await late).toEqual([{ n: 0 }])
   })
 
   test("runs before, beside and after it", async ({ drain, drizzle, sql }) => {
