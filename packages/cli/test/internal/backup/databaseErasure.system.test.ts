@@ -41,6 +41,8 @@ const content = [
   `CREATE VIEW places AS SELECT * FROM "real tree"`,
   "CREATE VIRTUAL TABLE grid USING rtree_i32(id, low, high)",
   `INSERT INTO grid VALUES (1, 0, 1), (2, 0, ${coordinate.integer})`,
+  "CREATE TABLE labels (id REFERENCES grid_rowid ON DELETE CASCADE)",
+  "INSERT INTO labels VALUES (1)",
   "CREATE VIRTUAL TABLE areas USING geopoly(zip INTEGER)",
   `INSERT INTO areas (rowid, _shape, zip) VALUES (-1, ${shape(1)}, '007'), (2, ${shape(coordinate.real)}, 0)`,
   "ANALYZE users"
@@ -60,6 +62,7 @@ const kept = [
   ),
   "SELECT * FROM places",
   "SELECT * FROM grid",
+  "SELECT * FROM labels",
   "SELECT rowid, * FROM areas",
   "SELECT name, sql FROM sqlite_schema WHERE name <> 'sqlite_stat4' AND name NOT LIKE '%\\_stat' ESCAPE '\\' ORDER BY name"
 ]
@@ -71,7 +74,7 @@ const setUp = Effect.gen(function*() {
   const flags = ["--nodes", "n1=n1:1", "--cluster", "app"]
   const write = (statement: string) => nodes.succeed("sql", "--write", statement, ...flags)
   const erase = (...more: ReadonlyArray<string>) => nodes.run("erase", "--delete-archive", ...more, ...flags)
-  return { ...nodes, erase, filesWith, write }
+  return { ...nodes, erase, filesWith, flags, write }
 })
 
 it.live("leaves the marker in no index, statistic, virtual table, stored result or job", () =>
@@ -154,4 +157,18 @@ it.live("fails if a member has not rewritten its file", () =>
     const { code, err } = yield* erase()
     assert.match(err, /no archive was deleted.*\nn1: it has not rewritten its database/)
     assert.strictEqual(code, 1)
+  }))
+
+it.live("does not fail below feature level 5 because a job was retried or deleted", () =>
+  Effect.gen(function*() {
+    const { erase, filesWith, flags, start, succeed } = yield* setUp
+    const { sql } = yield* start("app", { config: { featureLevel: 4 } })
+    yield* PersistedQueue.make({ name: "mail", schema: Schema.String }).pipe(
+      Effect.flatMap((queue) => queue.offer(marker, { id: "1" })),
+      Effect.provide(Layer.provide(SqlQueue.layer(), Layer.succeed(SqlClient.SqlClient, sql)))
+    )
+    yield* sql`UPDATE effect_queue SET state = 'failed'`
+    for (const command of ["retry", "delete"]) yield* succeed(command, "mail", "1", ...flags)
+    const { code, err } = yield* erase()
+    assert.deepStrictEqual([code, filesWith(marker)], [0, ""], err)
   }))

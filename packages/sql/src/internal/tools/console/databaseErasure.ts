@@ -5,6 +5,7 @@
 import * as Text from "effect-raft/shared/Text"
 import * as Turns from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"
+import { keysPragma } from "../../client/requests/keyPragmas.ts"
 import { contentOf, definitions, moduleIn } from "../../sqlite/catalog.ts"
 import { hasCommitTable, storedReplies } from "../../sqlite/connection/commitTable.ts"
 import { howToRebuild } from "../../sqlite/transfer/advice.ts"
@@ -54,6 +55,8 @@ const rewriteTree = Effect.fnUntraced(function*(session: Session, { definition, 
   ]
   const copy = quote(`erasure ${yield* Turns.drawTicket}`)
   return [
+    // Otherwise DROP TABLE would cascade to the rows that reference the tree's shadow tables.
+    keysPragma(true),
     // Fail if a migration has replaced the table since its definition was read.
     `CREATE TABLE ${copy} (count CONSTRAINT "its definition has changed" CHECK (count = 1))`,
     `INSERT INTO ${copy} SELECT count(*) FROM sqlite_schema WHERE sql = ${literal(definition)}`,

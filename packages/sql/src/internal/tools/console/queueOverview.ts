@@ -53,6 +53,13 @@ export const tablesWithFinishedJobs = (session: Session) =>
     )
   )
 
+/** Avoids `RETURNING`, because the database would store those rows, and `erase` cannot tell them from user data. */
+const changesRows = Effect.fnUntraced(function*(session: Session, statement: string) {
+  const before = session.totals.changes
+  yield* session.run(statement, () => Effect.void)
+  return session.totals.changes > before
+})
+
 export const retryJob = Effect.fnUntraced(function*(session: Session, queue: string, id: string) {
   const isFailed = `id = ${literal(id)} AND queue_name = ${literal(queue)} AND state = 'failed'`
   const retried: Array<string> = []
@@ -60,8 +67,8 @@ export const retryJob = Effect.fnUntraced(function*(session: Session, queue: str
     // A wrong name or ID must write nothing to the log.
     if ((yield* rowsOf(session, `SELECT 1 FROM ${quote(table)} WHERE ${isFailed}`)).length === 0) continue
     const update = `UPDATE ${quote(table)} SET state = 'pending', attempts = 0, acquired_at = NULL, acquired_by = NULL,
-      visible_at = datetime('now'), updated_at = datetime('now') WHERE ${isFailed} RETURNING 1`
-    if ((yield* rowsOf(session, update)).length > 0) retried.push(table)
+      visible_at = datetime('now'), updated_at = datetime('now') WHERE ${isFailed}`
+    if (yield* changesRows(session, update)) retried.push(table)
   }
   return retried
 })
@@ -78,8 +85,7 @@ export const deleteJob = Effect.fnUntraced(function*(session: Session, queue: st
     // A wrong name or ID must write nothing to the log.
     if (!(yield* exists)) continue
     const isIdle = "(state <> 'pending' OR acquired_by IS NULL)"
-    const rows = yield* rowsOf(session, `DELETE FROM ${quote(table)} WHERE ${isJob} AND ${isIdle} RETURNING 1`)
-    if (rows.length > 0) deleted.push(table)
+    if (yield* changesRows(session, `DELETE FROM ${quote(table)} WHERE ${isJob} AND ${isIdle}`)) deleted.push(table)
     else if (yield* exists) running.push(table)
   }
   return { deleted, running }
