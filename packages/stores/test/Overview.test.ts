@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { PersistedQueue } from "effect/persistence"
-import { DurableClock, Workflow } from "effect/workflow"
+import { DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 import * as Overview from "../src/Overview.ts"
 import * as TestRunner from "./TestRunner.ts"
@@ -30,6 +30,26 @@ describe("remove", () => {
       assert.deepStrictEqual([yield* reasonOf(child), yield* reasonOf(child)], [true, false])
       assert.strictEqual(yield* (yield* Mailboxes).Size(), 0)
     }).pipe(Effect.provide(Layer.provideMerge(workflows, TestRunner.layer()))))
+
+  it.effect("lets no signal of a deleted workflow reach the next execution with its ID", () => {
+    const Order = Workflow.make("Order", { payload, success: Schema.String, idempotencyKey: ({ id }) => id })
+    const approval = DurableDeferred.make("approval", { success: Schema.String })
+    const run = Effect.fnUntraced(function*(value: string) {
+      const executionId = yield* Order.execute({ id: "a" }, { discard: true })
+      yield* Effect.sleep("2 seconds")
+      const token = DurableDeferred.tokenFromExecutionId(approval, { workflow: Order, executionId })
+      yield* DurableDeferred.succeed(approval, { token, value })
+      assert.strictEqual(yield* Order.execute({ id: "a" }), value)
+      return { kind: "workflow", name: "Order", id: executionId } as const
+    })
+    return Effect.gen(function*() {
+      const order = yield* run("old")
+      while ((yield* reasonOf(order)) === "cached") yield* Effect.sleep("1 second")
+      yield* run("new")
+    }).pipe(
+      Effect.provide(Layer.provideMerge(Order.toLayer(() => DurableDeferred.await(approval)), TestRunner.layer()))
+    )
+  })
 
   it.effect("deletes a waiting element, which is then not delivered, but not one that a worker holds", () =>
     Effect.gen(function*() {

@@ -5,7 +5,7 @@ import type { Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
 import * as Parents from "./parents.ts"
 import { ownerOf } from "./runnerHandlers.ts"
-import { isOfWorkflow, timers } from "./workflows.ts"
+import { cachedFor, isDeferred, isOfWorkflow, timers } from "./workflows.ts"
 
 /** Deletes a workflow with its timers. The requests of an entity or a cron job must all have finished. */
 export const remove = (state: MailboxesState, address: Payload<"Delete">, now: number) => {
@@ -22,9 +22,11 @@ export const remove = (state: MailboxesState, address: Payload<"Delete">, now: n
   if (!isOfWorkflow(address)) {
     return requests.every(isFinished) ? [without(requests), "deleted"] as const : [state, "running"] as const
   }
-  if (requests.some((request) => !isFinished(request) && ownerOf(state, request.shard, now) !== undefined)) {
-    return [state, "running"] as const
-  }
+  const owned = requests.filter(({ shard }) => ownerOf(state, shard, now) !== undefined)
+  if (!owned.every(isFinished)) return [state, "running"] as const
   for (const parent of Parents.of(state, address)) if (parent.keepUntil === null) return [state, "needed"] as const
+  // A new execution with this ID would get the cached signals, timers and interrupt of the deleted one.
+  const isRecent = (request: Request) => (exitOf(request)?.at ?? now) > now - cachedFor
+  if (owned.some(isDeferred) && owned.some(isRecent)) return [state, "cached"] as const
   return [without([...requests, ...requestsOf(timers)]), "deleted"] as const
 }
