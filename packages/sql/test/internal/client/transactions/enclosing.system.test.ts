@@ -94,7 +94,8 @@ describe.each(backends)("a statement beside a transaction's handle on %s", (_, b
           await run("UPDATE counter SET n = 9")
         })
         expect(seen).toEqual([[{ n: 0 }], [{ n: 1 }]])
-        expect(await transaction((run) => run("UPDATE counter SET n = 5").then(read))).toEqual([{ n: 5 }])
+        expect(await transaction((run) => run("UPDATE counter SET n = 5").then((): Promise<unknown> => read())))
+          .toEqual([{ n: 5 }])
       }
     }
   })
