@@ -32,6 +32,16 @@ it.live.each(["files", ...ifComplete("sqlite")])(
     }).pipe(Effect.scoped)
 )
 
+it.live("a version that starts clears the alarm of a refused one, also before the first checkpoint", () =>
+  Effect.gen(function*() {
+    const cwd = yield* temporaryDirectory
+    const program = programOf("soleShop")
+    const first = yield* Child.start(process.execPath, [program, "first"], { cwd })
+    yield* Effect.andThen(first.awaitOutput("told"), first.stop("SIGKILL"))
+    yield* Child.run(process.execPath, [program, "helper"], { cwd })
+    assert.strictEqual((yield* start(cwd, program, "bundled")).alarms, 0)
+  }).pipe(Effect.scoped))
+
 it.live("`erase` clears the receipts, and a backup has none", () =>
   Effect.gen(function*() {
     const cwd = yield* temporaryDirectory

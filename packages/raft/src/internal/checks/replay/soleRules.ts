@@ -49,6 +49,7 @@ const trustHandlers = (draft: Draft): void => {
 export const onUnverifiedAlone = (draft: Draft): void => {
   const refusal = refusalOf(draft)
   if (refusal !== undefined) return draft.block(refusal)
+  draft.act({ _tag: "ResolveBlockAlarm" })
   const { differences = [] } = draft.facts.receipts ?? {}
   if (differences.length > 0) adopt(draft, differences)
   trustHandlers(draft)
