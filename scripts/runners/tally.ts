@@ -37,7 +37,7 @@ export const resultsOf = ({ testResults }: Report): ReadonlyArray<Result> =>
     const tests = assertionResults.map((test): Result => ({
       name: `${name}: ${test.fullName}`,
       outcome: test.status === "passed" || test.status === "failed" ? test.status : "skipped",
-      error: test.failureMessages?.[0]
+      error: test.failureMessages?.[0] ?? undefined
     }))
     return status === "failed" ? withFailure(tests, name, message) : tests
   })
