@@ -9,9 +9,11 @@ type Applied = ReadonlyArray<readonly [id: number, name: string]>
 const skipped = ([id, name]: Migrator.ResolvedMigration, last: number, table: string, recorded: string | undefined) =>
   new Migrator.MigrationError({
     kind: "BadState",
-    message: `the migration ${id}_${name} would never run, because ${
-      recorded === undefined ? `${last} has been applied` : `${id}_${recorded} has been applied under its ID`
-    }. Give it an ID above ${last}. If the database has its changes already, record its ID and name in ${table}`
+    message: recorded === undefined
+      ? `the migration ${id}_${name} would never run, because ${last} has been applied. Give it an ID above ${last}. ` +
+        `If the database has its changes already, insert its ID and name into ${table} instead`
+      : `the migration ${id}_${name} would never run, because ${id}_${recorded} has been applied. If it is that ` +
+        `migration, restore its name. Otherwise give it an ID above ${last}`
   })
 
 export const run = <R>(

@@ -29,6 +29,8 @@ const virtualTables = (session: Session) =>
     (rows) => rows.map(([name, definition]): Table => ({ name: String(name), definition: String(definition) }))
   )
 
+const ifPartial = "If it should cover only some rows, create it again with a view of those rows as its `content`"
+
 /**
  * `optimize` can keep the words of deleted rows, so an index is rebuilt if it has content. External content is compared
  * first, because a rebuild from other rows would change the results of searches.
@@ -86,7 +88,9 @@ export const rewriteTables = Effect.fnUntraced(function*(session: Session) {
     const { definition, name } = table
     if (isTree(table)) yield* rewrite(name, yield* rewriteTree(session, table))
     if (!isFullText(table)) continue
-    const advice = contentOf(definition) ? `. If it differs from its content, run ${howToRebuild(quote(name))}` : ""
+    const advice = contentOf(definition)
+      ? `. If it differs from its content, run ${howToRebuild(quote(name))}. ${ifPartial}`
+      : ""
     yield* rewrite(name, rewriteIndex(table), advice)
   }
   return failures
