@@ -20,13 +20,15 @@ const scenario = Effect.fnUntraced(function*(storage: keyof typeof Cluster.stora
   const model: Values = new Map()
   const routes = new Set<string>()
   let total = 0
+  /** It forwards nothing, because the state that rebuilds it may include a command, whose reply is then `Unknown`. */
+  let diverged: string | undefined
 
   const roles = Effect.gen(function*() {
     for (const { raft } of running()) yield* Effect.provideService(Raft.ready, Raft.Raft, raft)
     const { leader } = yield* running()[0]!.raft.status
     return {
       leader: running().find(({ id }) => id === leader)!,
-      follower: random.pick(running().filter(({ id }) => id !== leader))
+      follower: random.pick(running().filter(({ id }) => id !== leader && id !== diverged))
     }
   })
 
@@ -96,9 +98,11 @@ const scenario = Effect.fnUntraced(function*(storage: keyof typeof Cluster.stora
       assert.isAbove((yield* running().at(-1)!.raft.status).snapshot, (yield* follower.raft.status).last)
     }),
     "a rebuild": Effect.gen(function*() {
-      const { follower: { machine } } = yield* roles
+      const { follower: { id, machine } } = yield* roles
+      diverged = id
       machine.values.get(largeKey)![0]! ^= 1
       while (machine.counts.rebuilds === 0) yield* Effect.andThen(write, Effect.sleep("1 second"))
+      diverged = undefined
     }),
     "a restart of all nodes": Effect.gen(function*() {
       const stopped = running()
