@@ -97,7 +97,7 @@ class Deployment {
     const delay = hashMillis
       ? Effect.flatMap(Random.nextIntBetween(hashMillis / 10, hashMillis), Effect.sleep)
       : Effect.void
-    return Layer.provide(node ?? RaftNode.layerMemory([]) as never, [
+    return Layer.provide(node ?? Layer.provide(RaftNode.serve([]), RaftNode.layerTest) as never, [
       this.disks.layer(options.id),
       Layer.succeed(HashDelay, delay),
       Logger.layer([Logger.make(({ logLevel, message }) => {

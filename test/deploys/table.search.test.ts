@@ -33,7 +33,7 @@ const scenario = <E>(program: (cluster: Cluster) => Effect.Effect<void, E>, init
     // A scenario starts all its nodes, so n4 runs apart from the cluster until it is deployed.
     const node: Layer.Layer<"Tickets" | Raft.Raft, unknown, Layer.Services<ReturnType<Release>>> = release
       ? RaftNode.layerSimulated([release])({ ...options, bootstrap })
-      : RaftNode.layerMemory([first])
+      : Layer.provide(RaftNode.serve([first]), RaftNode.layerTest)
     return Layer.provide(Layer.fresh(node), Logs.into(logs))
   }
   return TestCluster.scenario(

@@ -72,7 +72,9 @@ describe("a killed sole node", () => {
     yield* n1.start(withConstant)
     yield* Effect.all([n1.charge, settle, refusalOf(n1)])
     assert.deepStrictEqual(receiptsOn(n1), before)
-    yield* Effect.all([n1.deploy(original), serves(n1, 500)])
+    // The leader takes commands from the end of the replay, so this one may have entered the log before the stop.
+    const { last, runs } = n1.host.disk.recovered.log
+    yield* Effect.all([n1.deploy(original), serves(n1, last > runs.at(-1)!.start ? 500 : 400)])
   })
 
   test("ignores a difference that its checkpoint has made up for", function*(n1) {
