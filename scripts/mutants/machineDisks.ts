@@ -4,6 +4,7 @@ import type { Row } from "./Mutant.ts"
 const search = "packages/raft/test/internal/disk/diskMachine.search.test.ts"
 const scripted = "packages/raft/test/internal/disk/diskHistory.wake.test.ts"
 const safeguards = "packages/raft/test/internal/disk/storedMachine.test.ts"
+const restarts = "packages/raft/test/internal/disk/diskMachine.test.ts"
 
 export const machineDisks: ReadonlyArray<Row> = [
   {
@@ -156,6 +157,30 @@ export const machineDisks: ReadonlyArray<Row> = [
     find: "found.index === given.index",
     replace: "true",
     removes: "stops a node whose state machine has not stored its position",
-    test: "packages/raft/test/internal/disk/diskMachine.test.ts"
+    test: restarts
+  },
+  {
+    name: "sole-node-waits-for-a-lost-entry",
+    file: "raft/diskHistory.ts",
+    find: "position.index > log.last && isSoleVoter(Log.membership(log), id)",
+    replace: "false",
+    removes: "resets a disk that is ahead of the log of a sole node",
+    test: restarts
+  },
+  {
+    name: "rebuilt-disk-is-kept-behind-its-snapshot",
+    file: "raft/diskMachine.ts",
+    find: "index < upTo ? reset : Effect.void",
+    replace: "Effect.succeed([index, reset])",
+    removes: "resets a disk that looks older than the snapshot that it has restored",
+    test: "packages/raft/test/internal/disk/diskMachine.rebuild.test.ts"
+  },
+  {
+    name: "skipped-wake-is-forgotten",
+    file: "raft/sessionStateMachine.ts",
+    find: "void storedTimers.markSkipped()",
+    replace: "undefined",
+    removes: "stops using a reset disk that had skipped a `wake`",
+    test: "packages/raft/test/internal/commands/apply/sessionStateMachine.test.ts"
   }
 ]
