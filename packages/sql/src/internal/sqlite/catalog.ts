@@ -37,13 +37,18 @@ export const hasContentOption = (definition: string): boolean => {
   return isFts5(definition) && tokens.some((word, at) => "content".startsWith(word) && tokens[at + 1] === "=")
 }
 
-/** The `content` option of an FTS4 or FTS5 table: empty if it is contentless, and undefined if it has its own. */
-export const contentOf = (definition: string): string | undefined => {
-  if (!["fts4", "fts5"].includes(moduleIn(definition))) return undefined
+/** The value of a virtual table's first option whose name matches, or undefined if there is none. */
+export const optionOf = (definition: string, matches: (name: string) => boolean): string | undefined => {
   const tokens = tokensOf(definition)
-  const at = tokens.findIndex(({ word }, at) => "content".startsWith(word) && tokens[at + 1]?.word === "=")
+  const at = tokens.findIndex(({ word }, at) => matches(word) && tokens[at + 1]?.word === "=")
   return at < 0 ? undefined : unquoted(tokens[at + 2]).replace(/^[,)]$/, "")
 }
+
+/** The `content` option of an FTS4 or FTS5 table: empty if it is contentless, and undefined if it has its own. */
+export const contentOf = (definition: string): string | undefined =>
+  ["fts4", "fts5"].includes(moduleIn(definition))
+    ? optionOf(definition, (name) => "content".startsWith(name))
+    : undefined
 
 /** Whether the database has `ANALYZE` statistics. */
 export const hasStatistics = (database: DatabaseSync): boolean =>

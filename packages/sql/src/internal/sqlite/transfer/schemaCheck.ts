@@ -1,8 +1,8 @@
 /** Checks that the schema of an imported database works on the members, and behaves the same on all of them. */
 import * as Realms from "effect-raft/shared/Realms"
 import { DatabaseSync } from "node:sqlite"
-import { quote, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
-import { contentOf, hasContentOption, moduleIn } from "../catalog.ts"
+import { quote } from "../../statements/parsing/scanner.ts"
+import { contentOf, hasContentOption, moduleIn, optionOf } from "../catalog.ts"
 import { ownTable, tableDenial } from "../determinism/authorizer.ts"
 import { isDeterministic } from "../determinism/errorClassification.ts"
 import { localReadDenial } from "../determinism/unreportedReads.ts"
@@ -31,13 +31,6 @@ const definitionsIn = (database: DatabaseSync): ReadonlyArray<Definition> => {
 
 /** The lowercased module name of a virtual table, or "" for any other definition. */
 const moduleOf = ({ isVirtual, sql }: Definition): string => isVirtual ? moduleIn(sql) : ""
-
-/** The value of a virtual table's option, or undefined if the option is absent. */
-const optionOf = ({ sql }: Definition, option: string): string | undefined => {
-  const tokens = tokensOf(sql)
-  const at = tokens.findIndex(({ word }, at) => word === option && tokens[at + 1]?.word === "=")
-  return at < 0 ? undefined : unquoted(tokens[at + 2]).replace(/^[,)]$/, "")
-}
 
 const isContentless = ({ isVirtual, sql }: Definition): boolean => isVirtual && contentOf(sql) === ""
 
@@ -95,7 +88,7 @@ const writesTo = (database: DatabaseSync, table: string): ReadonlyArray<string> 
 
 /** The shadow tables of FTS3 and FTS4 that writes need, but that a search may not open. */
 const lazyShadowTables = (definition: Definition): ReadonlyArray<string> => {
-  const hasSizes = optionOf(definition, "matchinfo") === undefined
+  const hasSizes = optionOf(definition.sql, (name) => name === "matchinfo") === undefined
   const suffixes = { fts3: ["segments"], fts4: ["segments", "stat", ...hasSizes ? ["docsize"] : []] }
   const module = moduleOf(definition)
   return module === "fts3" || module === "fts4" ? suffixes[module].map((suffix) => `${definition.name}_${suffix}`) : []

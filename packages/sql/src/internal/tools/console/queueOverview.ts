@@ -42,15 +42,14 @@ const describe = Effect.fnUntraced(function*(session: Session, table: string) {
 export const jobTables = (session: Session) =>
   Effect.flatMap(tablesOf(session), Effect.forEach((table) => describe(session, table)))
 
+const hasJob = (session: Session, table: string, condition: string) =>
+  Effect.map(rowsOf(session, `SELECT 1 FROM ${quote(table)} WHERE ${condition} LIMIT 1`), (rows) => rows.length > 0)
+
 /** The tables with a completed or failed job, which still has its payload. */
 export const tablesWithFinishedJobs = (session: Session) =>
   Effect.flatMap(
     tablesOf(session),
-    Effect.filter((table) =>
-      rowsOf(session, `SELECT 1 FROM ${quote(table)} WHERE state IN ('completed', 'failed') LIMIT 1`).pipe(
-        Effect.map((rows) => rows.length > 0)
-      )
-    )
+    Effect.filter((table) => hasJob(session, table, "state IN ('completed', 'failed')"))
   )
 
 /** Avoids `RETURNING`, because the database would store those rows, and `erase` cannot tell them from user data. */
@@ -65,7 +64,7 @@ export const retryJob = Effect.fnUntraced(function*(session: Session, queue: str
   const retried: Array<string> = []
   for (const table of yield* tablesOf(session)) {
     // A wrong name or ID must write nothing to the log.
-    if ((yield* rowsOf(session, `SELECT 1 FROM ${quote(table)} WHERE ${isFailed}`)).length === 0) continue
+    if (!(yield* hasJob(session, table, isFailed))) continue
     const update = `UPDATE ${quote(table)} SET state = 'pending', attempts = 0, acquired_at = NULL, acquired_by = NULL,
       visible_at = datetime('now'), updated_at = datetime('now') WHERE ${isFailed}`
     if (yield* changesRows(session, update)) retried.push(table)
@@ -78,10 +77,7 @@ export const deleteJob = Effect.fnUntraced(function*(session: Session, queue: st
   const deleted: Array<string> = []
   const running: Array<string> = []
   for (const table of yield* tablesOf(session)) {
-    const exists = Effect.map(
-      rowsOf(session, `SELECT 1 FROM ${quote(table)} WHERE ${isJob}`),
-      (rows) => rows.length > 0
-    )
+    const exists = hasJob(session, table, isJob)
     // A wrong name or ID must write nothing to the log.
     if (!(yield* exists)) continue
     const isIdle = "(state <> 'pending' OR acquired_by IS NULL)"
