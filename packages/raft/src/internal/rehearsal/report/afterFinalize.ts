@@ -31,7 +31,7 @@ const predicates: Readonly<Record<Cause, string>> = {
 }
 
 const correctRows = "Correct or remove these rows with a command, or relax the check. A command fails if it changes " +
-  "an invalid value without correcting it, or changes a field with a decoding default that holds one"
+  "an invalid value without correcting it, and may fail if it changes a field with a decoding default that holds one"
 
 const remedies: Readonly<Record<Cause, string>> = {
   ChangesInPlace: `Change a copy instead. ${Advice.declareAnyEdit}`,
