@@ -33,7 +33,7 @@ const plainRoute = HttpRouter.add(
   "/raft",
   Effect.gen(function*() {
     const request = yield* HttpServerRequest.HttpServerRequest
-    return HttpServerResponse.text(yield* Replicated.handleRequest(yield* request.text))
+    return HttpServerResponse.text(yield* Replicated.handleRequest(yield* request.text, { allows: () => true }))
   })
 )
 
@@ -59,16 +59,23 @@ const send = (url: string, init: RequestInit) =>
   Effect.promise(() => fetch(url, { method: "POST", body: who, ...init }))
 
 describe("ClientRoute", () => {
+  it("needs `allows`, even without a type check", () => {
+    for (const options of [undefined, {}, { allows: undefined }, { allows: "app/Counter" }]) {
+      // @ts-expect-error: `allows` is required.
+      assert.throws(() => ClientRoute.layer("/raft", options), /the ClientRoute \/raft needs `allows`: list what/)
+    }
+  })
+
   it.live("serves clients", () =>
     Effect.gen(function*() {
-      const url = yield* serve(ClientRoute.layer("/raft"))
+      const url = yield* serve(ClientRoute.layer("/raft", { allows: () => true }))
       const client = Context.get(yield* Layer.build(Replicated.clientHttp([Counter], { urls: [url] })), Counter)
       assert.strictEqual(yield* client.Add({ amount: 3 }), 3)
     }).pipe(quiet))
 
   it.live("treats an operator's requests like any unknown request", () =>
     Effect.gen(function*() {
-      const url = yield* serve(ClientRoute.layer("/raft"))
+      const url = yield* serve(ClientRoute.layer("/raft", { allows: () => true }))
       const responseTo = Effect.fnUntraced(function*(request: object) {
         const response = yield* send(url, { headers: json, body: JSON.stringify(request) })
         return yield* Effect.promise(() => response.text())
@@ -86,7 +93,7 @@ describe("ClientRoute", () => {
   it.live("applies the permissions of the signed-in user", () =>
     Effect.gen(function*() {
       const allows = HttpServerRequest.HttpServerRequest.use(({ headers }) =>
-        Effect.succeed(headers["cookie"] === "user=ann" ? ["app/Counter.Add"] : [])
+        Effect.succeed(headers["cookie"] === "user=ann" ? ["app/Counter.Add"] : undefined)
       )
       const url = yield* serve(ClientRoute.layer("/raft", { allows }))
       const addAs = Effect.fnUntraced(function*(cookie: string) {
@@ -114,7 +121,7 @@ describe("ClientRoute", () => {
   it.live("reports the allowed origins in CORS headers", () =>
     Effect.gen(function*() {
       const url = yield* serve(
-        ClientRoute.layer("/raft", { origins: ["https://app.example"] }),
+        ClientRoute.layer("/raft", { allows: () => true, origins: ["https://app.example"] }),
         ["n1.example:7101", "[2001:db8::1]:7101", "unix:/run/n3"]
       )
       const allowed = ["http://127.0.0.1:1", "https://n1.example", "http://[2001:db8::1]:8101", "https://app.example"]
@@ -138,7 +145,7 @@ describe("ClientRoute", () => {
 
   it.live("rejects content types that any site could send without a preflight", () =>
     Effect.gen(function*() {
-      const url = yield* serve(ClientRoute.layer("/raft"))
+      const url = yield* serve(ClientRoute.layer("/raft", { allows: () => true }))
       for (const type of ["text/plain", "application/x-www-form-urlencoded", "text/plain; application/json"]) {
         assert.strictEqual((yield* send(url, { headers: { "content-type": type } })).status, 415)
       }
@@ -152,12 +159,15 @@ describe("ClientRoute", () => {
       for (
         const [hosts, expected] of [[["127.0.0.1", "app.example"], 200], [["App.Example"], 403], [[], 403]] as const
       ) {
-        const url = yield* serve(ClientRoute.layer("/raft", { hosts }))
+        const url = yield* serve(ClientRoute.layer("/raft", { allows: () => true, hosts }))
         assert.strictEqual((yield* send(url, { headers: json })).status, expected, hosts.join())
       }
     }).pipe(quiet))
 
-  const routes = [["of this module", ClientRoute.layer("/raft")], ["that calls `answer`", plainRoute]] as const
+  const routes = [
+    ["of this module", ClientRoute.layer("/raft", { allows: () => true })],
+    ["that calls `answer`", plainRoute]
+  ] as const
   for (const [name, route] of routes) {
     it.live(`${name} does not make a closing server wait for its clients`, () =>
       Effect.gen(function*() {

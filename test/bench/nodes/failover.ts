@@ -76,7 +76,9 @@ const database = Effect.gen(function*() {
   const { id } = nodeArgs
   const ports = httpPorts.split(",").map(Number)
   const port = ports[members.findIndex((member) => member.id === id)]
-  const context = yield* HttpRouter.serve(Sql.route("/sql"), { disableLogger: true }).pipe(
+  const context = yield* HttpRouter.serve(Sql.route("/sql", { allows: ["read", "change", "schema"] }), {
+    disableLogger: true
+  }).pipe(
     Layer.provide(NodeHttpServer.layer(createServer, { host: "127.0.0.1", port })),
     Layer.provideMerge(Member.layer(nodeArgs, [Sql.service()])),
     Layer.build

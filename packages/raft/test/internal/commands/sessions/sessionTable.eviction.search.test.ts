@@ -34,7 +34,11 @@ it.effect("a retried command is applied only once, even if other clients have ev
     const services = yield* Layer.build(node)
     yield* TestClock.adjust("2 seconds")
     const respond = (request: string) =>
-      Effect.provideService(Replicated.handleRequest(request), Raft, Context.get(services, Raft))
+      Effect.provideService(
+        Replicated.handleRequest(request, { allows: () => true }),
+        Raft,
+        Context.get(services, Raft)
+      )
     // The reply to the first command is lost, and then the client is partitioned.
     const network = { isPartitioned: false }
     const lost = failureOf("n1", "Absent", "the connection was closed", false)

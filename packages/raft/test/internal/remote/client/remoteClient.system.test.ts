@@ -55,7 +55,11 @@ const route = (raft: Raft.Raft["Service"]) =>
     Effect.callback<Server>((resume) => {
       const server = createServer(async (request, response) => {
         const text = (await request.setEncoding("utf8").toArray()).join("")
-        response.end(await Effect.runPromise(Effect.provideService(Replicated.handleRequest(text), Raft.Raft, raft)))
+        response.end(
+          await Effect.runPromise(
+            Effect.provideService(Replicated.handleRequest(text, { allows: () => true }), Raft.Raft, raft)
+          )
+        )
       })
       server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
     }),

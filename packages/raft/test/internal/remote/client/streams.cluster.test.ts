@@ -56,7 +56,7 @@ const behindProxy = Effect.fnUntraced(function*(cluster: Cluster, route: (count:
       const id = route(requests++)
       return id === undefined
         ? Effect.fail("down")
-        : Effect.mapError(cluster.node(id).run(Replicated.handleRequest(text)), String)
+        : Effect.mapError(cluster.node(id).run(Replicated.handleRequest(text, { allows: () => true })), String)
     }).pipe(Effect.orElseSucceed(() => failureOf("proxy", "Absent", "bad gateway", false)), Effect.delay(5))
   const client = (yield* Client.make({ members: () => ["proxy"], request }, 5000))(Registry.find(Auction))
   const watch = (tag: string) => ClientStreams.watch(client, { tag, payload: {}, options: undefined })

@@ -36,7 +36,7 @@ const start = Effect.fnUntraced(function*() {
   )
   const context = yield* Layer.build(node)
   const answer = (request: string) =>
-    Effect.provideService(Replicated.handleRequest(request), Raft, Context.get(context, Raft))
+    Effect.provideService(Replicated.handleRequest(request, { allows: () => true }), Raft, Context.get(context, Raft))
   const open: Array<string> = []
   const endpoints: Endpoints = {
     members: () => ["n1"],

@@ -53,7 +53,7 @@ const overHttp = Layer.unwrap(Effect.gen(function*() {
   vi.stubGlobal(
     "fetch",
     async (_: unknown, { body }: RequestInit) =>
-      new Response(await run(Replicated.handleRequest(await new Response(body).text())))
+      new Response(await run(Replicated.handleRequest(await new Response(body).text(), { allows: () => true })))
   )
   yield* Effect.addFinalizer(() => Effect.sync(() => vi.unstubAllGlobals()))
   return Replicated.clientHttp([Lots], { urls: ["http://n1.invalid/raft"] })

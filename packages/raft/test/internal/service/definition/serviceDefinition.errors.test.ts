@@ -67,7 +67,9 @@ describe("the error message", () => {
   it.effect("for a client request to a node without a service", () =>
     Effect.gen(function*() {
       const { raft } = yield* Effect.map(TestNodes.make({ ids: ["n1"] }), (nodes) => nodes.get("n1"))
-      const exit = yield* Effect.exit(Effect.provideService(Replicated.handleRequest("{}"), Raft.Raft, raft))
+      const exit = yield* Effect.exit(
+        Effect.provideService(Replicated.handleRequest("{}", { allows: () => true }), Raft.Raft, raft)
+      )
       assert.match(String(Exit.isFailure(exit) && Cause.squash(exit.cause)), /this node runs no typed service/)
     }))
 

@@ -24,8 +24,8 @@ const withoutKeys = { sql: "PRAGMA foreign_keys = OFF" }
 /**
  * Whether a client may hold back other writers. A predicate checks only statements, so it cannot forbid reservations.
  */
-export const mayReserve = (allowed: Allowed | undefined): boolean =>
-  allowed === undefined || typeof allowed === "function" || allowed.some((kind) => kind !== "read")
+export const mayReserve = (allowed: Allowed): boolean =>
+  typeof allowed === "function" || allowed.some((kind) => kind !== "read")
 
 /** Whether a client may receive the names of changed tables. A predicate policy always allows this. */
 export const mayWatch = (allowed: Allowed): boolean => typeof allowed === "function" || allowed.includes("read")
@@ -36,8 +36,8 @@ export const SeesOtherStatements = Context.Reference<boolean>("@effect-raft/sql/
 })
 
 /** Hides the statements of other callers from a client that may be unable to read the whole schema. */
-export const withVisibility = <A>(request: Effect.Effect<A>, allowed: Allowed | undefined): Effect.Effect<A> =>
-  allowed === undefined || typeof allowed !== "function" && allowed.includes("read")
+export const withVisibility = <A>(request: Effect.Effect<A>, allowed: Allowed): Effect.Effect<A> =>
+  typeof allowed !== "function" && allowed.includes("read")
     ? request
     : Effect.provideService(request, SeesOtherStatements, false)
 
@@ -68,5 +68,9 @@ export const rejectionOf = (
     return typeof allowed === "function" ? allowed({ kind, sql }) === true : allowed.includes(kind)
   }
   const rejected = [...ignoresKeys ? [withoutKeys] : [], ...steps].find((step) => !isAllowed(step))
-  return rejected && denied(`${judge} does not allow: ${rejected.sql.trim().slice(0, 300)}${hintFor(rejected.sql)}`)
+  if (rejected !== undefined) {
+    return denied(`${judge} does not allow: ${rejected.sql.trim().slice(0, 300)}${hintFor(rejected.sql)}`)
+  }
+  // A request without a statement can still hold a view open, or write an entry.
+  return typeof allowed !== "function" && allowed.length === 0 ? denied(`${judge} does not allow any SQL`) : undefined
 }

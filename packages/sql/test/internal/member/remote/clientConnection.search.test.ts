@@ -143,7 +143,9 @@ describe("a remote part", () => {
           { do: [["test/SlowSum", "propose", "AQ=="]], key: "0123456789abcdef", first: 1, wait: 1000, speaks: 3 }
         ]
         for (const each of requests) {
-          const { outcomes } = JSON.parse(yield* leader.run(Replicated.handleRequest(JSON.stringify(each))))
+          const { outcomes } = JSON.parse(
+            yield* leader.run(Replicated.handleRequest(JSON.stringify(each), { allows: () => true }))
+          )
           assert.hasAllKeys(outcomes[0], ["absent"])
         }
         assert.strictEqual(yield* leader.run(SlowSum.SlowSum.use((sum) => sum.read(undefined))), 1)

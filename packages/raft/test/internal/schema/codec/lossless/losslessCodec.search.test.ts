@@ -125,7 +125,8 @@ const exchange = Effect.fnUntraced(
       Get: () => sent,
       Declared: () => declared
     }))
-    const request = (_: string, text: string) => Effect.provide(Replicated.handleRequest(text), context)
+    const request = (_: string, text: string) =>
+      Effect.provide(Replicated.handleRequest(text, { allows: () => true }), context)
     const local = Context.get(context, Echo)
     const client = (yield* Client.make({ members: () => ["n1"], request }, 5000))(Registry.find(Echo))
     const remote: typeof local = Object(client)
