@@ -61,8 +61,10 @@ const send = (url: string, init: RequestInit) =>
 describe("ClientRoute", () => {
   it("needs `allows`, even without a type check", () => {
     for (const options of [undefined, {}, { allows: undefined }, { allows: "app/Counter" }]) {
-      // @ts-expect-error: `allows` is required.
-      assert.throws(() => ClientRoute.layer("/raft", options), /the ClientRoute \/raft needs `allows`: list what/)
+      assert.throws(
+        () => ClientRoute.layer("/raft", options as never),
+        /the ClientRoute \/raft needs `allows`: list what/
+      )
     }
   })
 

@@ -18,8 +18,7 @@ it.live("the route of another copy of the package serves a member's transactions
 it.live("the route does not start without `allows`", () =>
   Effect.gen(function*() {
     const member = yield* startMember({ file: ":memory:" })
-    // @ts-expect-error: the options are required.
-    const exit = yield* Effect.exit(serve(member, {}, (path) => Sql.route(path)))
+    const exit = yield* Effect.exit(serve(member, {}, (path) => Sql.route(path, undefined as never)))
     assert.include(String(exit), "the Sql.route /sql needs `allows`: list what clients may use")
   }))
 
