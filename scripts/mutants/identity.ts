@@ -112,6 +112,14 @@ export const identity: ReadonlyArray<Row> = [
     test: "packages/transport/test/internal/tls/tls.system.test.ts"
   },
   {
+    name: "http-client-gets-exception",
+    file: "raft/clientLayers.ts",
+    find: "hidesDefects: true",
+    replace: "hidesDefects: false",
+    removes: "keeps the message of an exception from HTTP clients",
+    test: "packages/raft/test/internal/remote/server/defectReports.test.ts"
+  },
+  {
     name: "route-ignores-allows",
     file: "raft/authorization.ts",
     find: "if (!isAllowed(use)) throw",

@@ -4,6 +4,7 @@
  * `RequestServer` receives wrapped services whose payload decoders throw unless the operation is allowed. Every request
  * therefore passes the same check, whether it is single, batched or a watch.
  */
+import { PolicyDefect } from "../remote/server/defectReports.ts"
 import type { ServedService } from "../remote/server/queryHandler.ts"
 import type { Change } from "../service/definition/changeStream.ts"
 import { tagOf } from "../service/definition/commandVersions.ts"
@@ -50,13 +51,21 @@ const hintOf = (services: Services, names: ReadonlyArray<string>): string => {
   return unknown.length === 0 ? "" : `. The route allows ${unknown.join(", ")}, which this node does not have`
 }
 
+const accepts = (predicate: (use: Use) => boolean, use: Use): boolean => {
+  try {
+    // Accept only `true`, because an untyped predicate may return a promise, which is truthy.
+    return predicate(use) === true
+  } catch (cause) {
+    throw new PolicyDefect("the `allows` function has thrown", { cause })
+  }
+}
+
 /** Wraps the services so that they reject operations that are not allowed. */
 export const limit = (services: Services, allowed: Allowed): Services => {
   const names = typeof allowed === "function" ? [] : allowed
   const hint = hintOf(services, names)
   const isAllowed = typeof allowed === "function"
-    // Accept only `true`, because an untyped predicate may return a promise, which is truthy.
-    ? (use: Use) => allowed(use) === true
+    ? (use: Use) => accepts(allowed, use)
     : ({ name, service }: Pick<Use, "name" | "service">) => names.includes(service) || names.includes(name)
   const check = (use: Use): void => {
     if (!isAllowed(use)) throw new Error(`browser clients may not use ${use.name}${hint}`)

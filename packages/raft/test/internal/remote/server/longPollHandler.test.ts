@@ -9,6 +9,7 @@ import * as Operations from "../../../../src/internal/remote/protocol/payloadCod
 import * as LongPollHandler from "../../../../src/internal/remote/server/longPollHandler.ts"
 import { fittingUpdates } from "../../../../src/internal/remote/server/responseLimits.ts"
 import { SentResults } from "../../../../src/internal/remote/server/sentResults.ts"
+import { messageOf } from "../../../../src/internal/reporting/defects.ts"
 import { type Rerun, RerunBatch } from "../../../../src/internal/service/definition/localQueries.ts"
 import * as Registry from "../../../../src/internal/service/definition/registry.ts"
 import { WatchScheduler } from "../../../../src/internal/service/watch/watchScheduler.ts"
@@ -32,6 +33,7 @@ const make = (runQuery: (feed: ChangeNotifier) => unknown = () => 7, isLeaderles
       ? Effect.fail(new NotLeader({ leader: "n2" }))
       : Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
   const options: LongPollHandler.Options = {
+    report: messageOf,
     feed,
     polls: new Map(),
     sent: new SentResults(),

@@ -1,7 +1,10 @@
 import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Cause, Effect, Logger } from "effect"
+import { inspect } from "node:util"
 import { secondCopy } from "../../../../../../test/fixtures/secondCopy.ts"
+import { orBusy } from "../../../../src/internal/member/localErrors.ts"
+import { members } from "../../../../src/internal/member/remote/route.ts"
 import { clientOf, serve } from "../../../route.ts"
 import { startMember } from "../../../singleMember.ts"
 
@@ -30,4 +33,29 @@ it.live("a caller without a policy may do nothing", () =>
       const error = yield* Effect.flip(sql.withTransaction(sql.unsafe(statement)))
       assert.include(error.message, "the route does not allow", statement)
     }
+  }))
+
+const thrown = new Error("the row of ada@example.com is damaged")
+const fail = (): never => {
+  throw thrown
+}
+
+it.live.each([
+  { name: "a defect", read: Effect.die(thrown), allows: () => true },
+  { name: "a local error", read: orBusy(Effect.die(thrown)), allows: () => true },
+  { name: "the policy", read: Effect.never, allows: fail }
+])("only the log has the exception of $name", ({ allows, read }) =>
+  Effect.gen(function*() {
+    const healthy = yield* startMember({ file: ":memory:" })
+    const member = members.get(healthy)
+    assert(member !== undefined)
+    const damaged = Object.create(healthy)
+    members.set(damaged, { ...member, backend: { ...member.backend, read: () => read } })
+    const logged: Array<string> = []
+    const logger = Logger.make(({ cause }) => void logged.push(Cause.pretty(cause)))
+    const url = yield* Effect.provide(serve(damaged, { allows }), Logger.layer([logger]))
+    const sql = yield* clientOf({ urls: [url], requestTimeout: 500 })
+    const error = yield* Effect.flip(sql`SELECT 1`)
+    assert.notInclude(inspect(error, { depth: 10 }), "ada@")
+    assert.include(logged.join(), thrown.message)
   }))
