@@ -9,11 +9,11 @@
  * On a violation, prints a counterexample as a script and exits with 1. A million states need several gigabytes:
  * `NODE_OPTIONS=--max-old-space-size=8192`.
  */
-import * as ModelCheck from "@effect-raft/testing/ModelCheck"
-import * as ModelConfigurations from "@effect-raft/testing/ModelConfigurations"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { parseArgs } from "node:util"
+import * as ModelCheck from "../test/model/ModelCheck.ts"
+import * as ModelConfigurations from "../test/model/ModelConfigurations.ts"
 import * as MeasuredCommit from "./pages/measuredCommit.ts"
 
 /** The recorded result of one configuration. */

@@ -226,7 +226,7 @@ const aboutModel = (model: Model | undefined): ReadonlyArray<string> => {
   return [
     "## Model checking",
     `\`pnpm model --states ${model.bound}\` on ${MeasuredCommit.range(model.commits)}. Each search has a `
-    + "[configuration](../packages/testing/src/internal/modelCheck/configurations) that bounds its nodes and events. "
+    + "[configuration](../test/model/configurations) that bounds its nodes and events. "
     + "The depth is the number of events on the path to the deepest state.",
     "### Exhaustive searches",
     "These searches visited every state that their configuration allows.",

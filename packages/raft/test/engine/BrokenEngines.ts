@@ -5,9 +5,9 @@
  * configuration.
  */
 import type { Reduce } from "@effect-raft/testing/EngineCluster"
-import type { Configuration } from "@effect-raft/testing/ModelCheck"
-import * as Configurations from "@effect-raft/testing/ModelConfigurations"
 import { Engine, type Input, Log, Membership, type Message, Next, type Output, Quorum, State } from "effect-raft/engine"
+import type { Configuration } from "../../../../test/model/ModelCheck.ts"
+import * as Configurations from "../../../../test/model/ModelConfigurations.ts"
 
 type Inputs = ReadonlyArray<Input.Input>
 

@@ -1,7 +1,7 @@
 /** More engines with one injected bug each, involving witnesses, priorities and disk data loss. */
 import type { Reduce } from "@effect-raft/testing/EngineCluster"
-import * as Configurations from "@effect-raft/testing/ModelConfigurations"
 import { Engine, Log, LogPosition, Membership, State } from "effect-raft/engine"
+import * as Configurations from "../../../../test/model/ModelConfigurations.ts"
 import { type Broken, committing, findMessage, matchOf, rewritten } from "./BrokenEngines.ts"
 
 /** Treats the candidates selected by `isFavoured` as fully up to date. */

@@ -1,7 +1,7 @@
 /** Collects engine steps from random walks with dead members, slow disks and snapshots. */
 import type * as EngineCluster from "@effect-raft/testing/EngineCluster"
-import * as Walk from "@effect-raft/testing/Walk"
 import { Engine, type Invariants } from "effect-raft/engine"
+import * as Walk from "../../../../test/model/Walk.ts"
 
 export const walked = (walks: number): ReadonlyArray<Invariants.Step> => {
   const steps: Array<Invariants.Step> = []

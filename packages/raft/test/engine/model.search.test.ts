@@ -1,7 +1,7 @@
-import * as ModelCheck from "@effect-raft/testing/ModelCheck"
-import * as ModelConfigurations from "@effect-raft/testing/ModelConfigurations"
 import * as Script from "@effect-raft/testing/Script"
 import { assert, describe, it } from "@effect/vitest"
+import * as ModelCheck from "../../../../test/model/ModelCheck.ts"
+import * as ModelConfigurations from "../../../../test/model/ModelConfigurations.ts"
 import * as BrokenEngines from "./BrokenEngines.ts"
 import * as BrokenMembers from "./BrokenMembers.ts"
 

@@ -6,9 +6,9 @@
  * and each retained reply doubles the number of states. If the engine reacts to a stale reply, the checker still
  * delivers that reply, because the reaction may be a bug.
  */
+import type * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import type { State } from "effect-raft/engine"
-import type * as EngineCluster from "../../EngineCluster.ts"
-import * as EngineNode from "../engineCluster/engineNode.ts"
+import * as EngineNode from "../../packages/testing/src/internal/engineCluster/engineNode.ts"
 
 type Flight = EngineCluster.Flight
 type Node = EngineCluster.Node

@@ -4,8 +4,8 @@
  * Nodes are numbered by their state instead of their ID, and the ID only breaks ties. A tie can make the checker visit
  * two equivalent states, which costs time but misses nothing.
  */
+import type * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import type { LogPosition, Membership } from "effect-raft/engine"
-import type * as EngineCluster from "../../EngineCluster.ts"
 import * as Digest from "./digest.ts"
 
 type Cluster = EngineCluster.Cluster

@@ -1,12 +1,8 @@
 /** Model checker configurations for leader election. */
-import type { Configuration } from "../../../ModelCheck.ts"
+import type { Configuration } from "../ModelCheck.ts"
 import { slowDisks, three } from "./setups.ts"
 
-/**
- * Three nodes run elections up to term 3.
- *
- * @category configurations
- */
+/** Three nodes run elections up to term 3. */
 export const election: Configuration = {
   name: "election",
   about: "three nodes run elections up to term 3",
@@ -16,11 +12,7 @@ export const election: Configuration = {
   maxTerm: 3
 }
 
-/**
- * n1 is a candidate in term 2 while a vote from its term 1 election is still in flight.
- *
- * @category configurations
- */
+/** n1 is a candidate in term 2 while a vote from its term 1 election is still in flight. */
 export const candidates: Configuration = {
   name: "candidates",
   about: "two candidates in one term, and a late vote of an earlier term",
@@ -43,11 +35,7 @@ export const candidates: Configuration = {
   keepsSpent: true
 }
 
-/**
- * Nodes crash and restart during an election.
- *
- * @category configurations
- */
+/** Nodes crash and restart during an election. */
 export const electionWithCrashes: Configuration = {
   name: "election-crashes",
   about: "nodes crash and restart during an election",
@@ -56,11 +44,7 @@ export const electionWithCrashes: Configuration = {
   isOrdered: true
 }
 
-/**
- * Election messages are reordered, and one is duplicated.
- *
- * @category configurations
- */
+/** Election messages are reordered, and one is duplicated. */
 export const electionInDisorder: Configuration = {
   name: "election-disorder",
   about: "election messages are reordered, and one is duplicated",
@@ -69,11 +53,7 @@ export const electionInDisorder: Configuration = {
   maxFlights: 5
 }
 
-/**
- * Votes are written to slow disks, and crashes lose pending writes.
- *
- * @category configurations
- */
+/** Votes are written to slow disks, and crashes lose pending writes. */
 export const electionOnSlowDisks: Configuration = {
   name: "election-slow-disks",
   about: "votes are written to slow disks, and crashes lose pending writes",
@@ -83,11 +63,7 @@ export const electionOnSlowDisks: Configuration = {
   maxTerm: 2
 }
 
-/**
- * One of three nodes is a witness, and leaders change while a command is replicated.
- *
- * @category configurations
- */
+/** One of three nodes is a witness, and leaders change while a command is replicated. */
 export const witness: Configuration = {
   name: "witness",
   about: "one of three nodes is a witness, and leaders change while a command is replicated",
@@ -97,11 +73,7 @@ export const witness: Configuration = {
   maxTerm: 3
 }
 
-/**
- * n1 has the highest priority, and lacks a committed entry.
- *
- * @category configurations
- */
+/** n1 has the highest priority, and lacks a committed entry. */
 export const priorities: Configuration = {
   name: "priorities",
   about: "the node with the highest priority lacks a committed entry, and one with priority 0 never starts an election",

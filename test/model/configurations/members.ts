@@ -1,12 +1,8 @@
 /** Model checker configurations for membership changes and leadership transfers. */
-import type { Configuration } from "../../../ModelCheck.ts"
+import type { Configuration } from "../ModelCheck.ts"
 import { led } from "./setups.ts"
 
-/**
- * A voter is removed while leaders change.
- *
- * @category configurations
- */
+/** A voter is removed while leaders change. */
 export const membership: Configuration = {
   name: "membership",
   about: "a voter is removed while leaders change",
@@ -16,11 +12,7 @@ export const membership: Configuration = {
   isOrdered: true
 }
 
-/**
- * The leader of two nodes is removed or demoted, and may crash.
- *
- * @category configurations
- */
+/** The leader of two nodes is removed or demoted, and may crash. */
 export const removedLeader: Configuration = {
   name: "removed-leader",
   about: "the leader of two nodes is removed or demoted, and may crash",
@@ -30,11 +22,7 @@ export const removedLeader: Configuration = {
   isOrdered: true
 }
 
-/**
- * A node joins, catches up and becomes a voter while nodes crash.
- *
- * @category configurations
- */
+/** A node joins, catches up and becomes a voter while nodes crash. */
 export const joining: Configuration = {
   name: "joining",
   about: "a node joins, catches up and becomes a voter while nodes crash",
@@ -44,11 +32,7 @@ export const joining: Configuration = {
   isOrdered: true
 }
 
-/**
- * All voters are replaced in one change, by joint consensus.
- *
- * @category configurations
- */
+/** All voters are replaced in one change, by joint consensus. */
 export const replacement: Configuration = {
   name: "replacement",
   about: "all voters are replaced in one change, by joint consensus",
@@ -58,11 +42,7 @@ export const replacement: Configuration = {
   isOrdered: true
 }
 
-/**
- * n1 starts to replace n2 with n3, and either n2 or n3 is removed before n3 has caught up.
- *
- * @category configurations
- */
+/** n1 starts to replace n2 with n3, and either n2 or n3 is removed before n3 has caught up. */
 export const waitingReplacement: Configuration = {
   name: "replacement-waits",
   about: "the members change again while a replacement waits for its new voter",
@@ -72,11 +52,7 @@ export const waitingReplacement: Configuration = {
   isOrdered: true
 }
 
-/**
- * n2 restarts after all voters were replaced, and has none of the current members in its log.
- *
- * @category configurations
- */
+/** n2 restarts after all voters were replaced, and has none of the current members in its log. */
 export const removedWhileAway: Configuration = {
   name: "removed-while-away",
   about: "a node restarts after all members were replaced, and a former member reports its removal",
@@ -96,11 +72,7 @@ export const removedWhileAway: Configuration = {
   maxTerm: 4
 }
 
-/**
- * Leadership is transferred while a command is proposed and other nodes start elections.
- *
- * @category configurations
- */
+/** Leadership is transferred while a command is proposed and other nodes start elections. */
 export const transfer: Configuration = {
   name: "transfer",
   about: "leadership is transferred while a command is proposed and other nodes start elections",
@@ -113,8 +85,6 @@ export const transfer: Configuration = {
 /**
  * A leader with a blocked state machine transfers leadership. The state machine of n2, one possible target, may be
  * blocked too.
- *
- * @category configurations
  */
 export const succession: Configuration = {
   name: "succession",

@@ -1,7 +1,7 @@
 import * as Script from "@effect-raft/testing/Script"
 import { assert, describe, it } from "@effect/vitest"
-import * as StateHash from "../../../src/internal/modelCheck/stateHash.ts"
-import * as Symmetry from "../../../src/internal/modelCheck/symmetry.ts"
+import * as StateHash from "./stateHash.ts"
+import * as Symmetry from "./symmetry.ts"
 
 const setup = ["settings electionTimeout=1 heartbeatInterval=0.5", "node n1 n2 n3"]
 

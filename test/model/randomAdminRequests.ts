@@ -4,9 +4,9 @@
  * Some requests are invalid: they go to followers, repeat the current membership, or transfer leadership to a node that
  * is down. None of them may lose committed entries or prevent recovery.
  */
+import * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import { Chance, Log, type Membership } from "effect-raft/engine"
-import * as EngineCluster from "../../EngineCluster.ts"
-import * as Requests from "./requests.ts"
+import * as Requests from "../../packages/testing/src/internal/engineCluster/requests.ts"
 
 /** The state of the random generator. */
 export interface Chooser {

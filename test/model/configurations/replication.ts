@@ -1,5 +1,5 @@
 /** Model checker configurations for replication and durability. */
-import type { Configuration } from "../../../ModelCheck.ts"
+import type { Configuration } from "../ModelCheck.ts"
 import { led, slowDisks } from "./setups.ts"
 
 /** n1 and n2 have the newer log, and n3 has a longer log with older terms. */
@@ -9,11 +9,7 @@ const divided = [
   "node n3 voters=n1,n2,n3 term=2 log=1-3@1"
 ]
 
-/**
- * A leader replicates commands while a new leader is elected, and a message is lost.
- *
- * @category configurations
- */
+/** A leader replicates commands while a new leader is elected, and a message is lost. */
 export const replication: Configuration = {
   name: "replication",
   about: "a leader replicates commands while another is elected, and a message is lost",
@@ -22,11 +18,7 @@ export const replication: Configuration = {
   isOrdered: true
 }
 
-/**
- * Entries and replies are reordered, and one message is duplicated.
- *
- * @category configurations
- */
+/** Entries and replies are reordered, and one message is duplicated. */
 export const replicationInDisorder: Configuration = {
   name: "replication-disorder",
   about: "entries and replies are reordered, and one message is duplicated",
@@ -35,11 +27,7 @@ export const replicationInDisorder: Configuration = {
   maxFlights: 6
 }
 
-/**
- * A new leader has an uncommitted entry from an older term, as in figure 3.7 of Ongaro's dissertation.
- *
- * @category configurations
- */
+/** A new leader has an uncommitted entry from an older term, as in figure 3.7 of Ongaro's dissertation. */
 export const olderTerms: Configuration = {
   name: "older-terms",
   about: "entries of older terms on some of the nodes, as in figure 3.7",
@@ -62,11 +50,7 @@ export const olderTerms: Configuration = {
   maxTerm: 5
 }
 
-/**
- * A node with a longer but older log starts an election.
- *
- * @category configurations
- */
+/** A node with a longer but older log starts an election. */
 export const longerLogs: Configuration = {
   name: "longer-logs",
   about: "a node with a longer but older log starts an election",
@@ -75,11 +59,7 @@ export const longerLogs: Configuration = {
   isOrdered: true
 }
 
-/**
- * A leader repairs a log that is longer and older than its own.
- *
- * @category configurations
- */
+/** A leader repairs a log that is longer and older than its own. */
 export const divergence: Configuration = {
   name: "divergence",
   about: "a leader repairs a log that is longer and older than its own",
@@ -88,11 +68,7 @@ export const divergence: Configuration = {
   isOrdered: true
 }
 
-/**
- * Commands are written to slow disks, and a node crashes after some of the writes.
- *
- * @category configurations
- */
+/** Commands are written to slow disks, and a node crashes after some of the writes. */
 export const durability: Configuration = {
   name: "durability",
   about: "commands on slow disks, and a crash after some of the writes",
@@ -102,11 +78,7 @@ export const durability: Configuration = {
   maxTerm: 2
 }
 
-/**
- * A cluster of two with slow disks, crashes and lost messages.
- *
- * @category configurations
- */
+/** A cluster of two with slow disks, crashes and lost messages. */
 export const pair: Configuration = {
   name: "pair",
   about: "a cluster of two with slow disks, crashes and lost messages",
@@ -116,11 +88,7 @@ export const pair: Configuration = {
   maxTerm: 2
 }
 
-/**
- * The leader of five nodes commits a command while a new leader is elected.
- *
- * @category configurations
- */
+/** The leader of five nodes commits a command while a new leader is elected. */
 export const fiveNodes: Configuration = {
   name: "five-nodes",
   about: "a leader of five commits a command while another is elected",

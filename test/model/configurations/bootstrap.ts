@@ -4,13 +4,9 @@
  * Cluster IDs are enabled in all these configurations. Nodes complete a handshake as soon as they can reach each other;
  * later messages may be lost.
  */
-import type { Configuration } from "../../../ModelCheck.ts"
+import type { Configuration } from "../ModelCheck.ts"
 
-/**
- * Three nodes bootstrap a cluster while nodes crash.
- *
- * @category configurations
- */
+/** Three nodes bootstrap a cluster while nodes crash. */
 export const founding: Configuration = {
   name: "founding",
   about: "three nodes bootstrap a cluster with a cluster ID while nodes crash",
@@ -20,11 +16,7 @@ export const founding: Configuration = {
   maxTerm: 3
 }
 
-/**
- * Two nodes and a witness bootstrap a cluster while nodes crash.
- *
- * @category configurations
- */
+/** Two nodes and a witness bootstrap a cluster while nodes crash. */
 export const foundingWithWitness: Configuration = {
   name: "founding-witness",
   about: "two nodes and a witness bootstrap a cluster while nodes crash",
@@ -34,11 +26,7 @@ export const foundingWithWitness: Configuration = {
   maxTerm: 3
 }
 
-/**
- * Bootstrap with conflicting initial members: n3 has a longer list, which is corrected during recovery.
- *
- * @category configurations
- */
+/** Bootstrap with conflicting initial members: n3 has a longer list, which is corrected during recovery. */
 export const foundersDiffer: Configuration = {
   name: "founders-differ",
   about: "one of three initial members has a different member list, which is corrected during recovery",
@@ -51,8 +39,6 @@ export const foundersDiffer: Configuration = {
 /**
  * n1 is a single-node cluster. The new nodes n2 and n3 list n1 to n3 as initial members, and are a majority of that
  * list.
- *
- * @category configurations
  */
 export const grownByConfiguration: Configuration = {
   name: "grown-by-configuration",
@@ -67,8 +53,6 @@ export const grownByConfiguration: Configuration = {
 /**
  * A log format upgrade. The log has no cluster ID yet, and n3 runs a version that cannot read cluster IDs. n3 may be
  * upgraded at any point.
- *
- * @category configurations
  */
 export const upgrade: Configuration = {
   name: "upgrade",

@@ -6,9 +6,9 @@
 import * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import * as Script from "@effect-raft/testing/Script"
 import { assert, describe, it } from "@effect/vitest"
-import * as StateHash from "../../../src/internal/modelCheck/stateHash.ts"
-import * as Symmetry from "../../../src/internal/modelCheck/symmetry.ts"
-import * as Transitions from "../../../src/internal/modelCheck/transitions.ts"
+import * as StateHash from "./stateHash.ts"
+import * as Symmetry from "./symmetry.ts"
+import * as Transitions from "./transitions.ts"
 
 interface Small {
   readonly setup: ReadonlyArray<string>

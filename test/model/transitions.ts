@@ -3,11 +3,11 @@
  *
  * Each move corresponds to one or two script commands, so the path to a state can be replayed.
  */
+import * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import { Engine } from "effect-raft/engine"
-import * as EngineCluster from "../../EngineCluster.ts"
-import * as Requests from "../engineCluster/requests.ts"
-import { commands } from "../script/commands.ts"
-import { type Arguments, parseArguments } from "../script/notation.ts"
+import * as Requests from "../../packages/testing/src/internal/engineCluster/requests.ts"
+import { commands } from "../../packages/testing/src/internal/script/commands.ts"
+import { type Arguments, parseArguments } from "../../packages/testing/src/internal/script/notation.ts"
 import * as StaleMessages from "./staleMessages.ts"
 
 type Cluster = EngineCluster.Cluster

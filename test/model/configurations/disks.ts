@@ -1,5 +1,5 @@
 /** Model checker configurations for snapshots and for disks that lose data. */
-import type { Configuration } from "../../../ModelCheck.ts"
+import type { Configuration } from "../ModelCheck.ts"
 
 /** n3 lacks entries that the other nodes have only in their snapshots. */
 const behind = [
@@ -20,11 +20,7 @@ const partitioned = [
   "drop n1→n2 AppendEntries"
 ]
 
-/**
- * A follower receives a snapshot in chunks while leaders change.
- *
- * @category configurations
- */
+/** A follower receives a snapshot in chunks while leaders change. */
 export const snapshots: Configuration = {
   name: "snapshots",
   about: "a follower receives a snapshot in chunks while leaders change",
@@ -33,11 +29,7 @@ export const snapshots: Configuration = {
   isOrdered: true
 }
 
-/**
- * Snapshot chunks are reordered and duplicated while a command is committed.
- *
- * @category configurations
- */
+/** Snapshot chunks are reordered and duplicated while a command is committed. */
 export const snapshotsInDisorder: Configuration = {
   name: "snapshots-disorder",
   about: "snapshot chunks are reordered and duplicated while a command is committed",
@@ -46,11 +38,7 @@ export const snapshotsInDisorder: Configuration = {
   maxFlights: 6
 }
 
-/**
- * A snapshot is installed on a slow disk, and the node may crash before the installation is complete.
- *
- * @category configurations
- */
+/** A snapshot is installed on a slow disk, and the node may crash before the installation is complete. */
 export const snapshotsOnSlowDisks: Configuration = {
   name: "snapshots-slow-disks",
   about: "a snapshot is installed on a slow disk, and the node may crash before it is complete",
@@ -63,11 +51,7 @@ export const snapshotsOnSlowDisks: Configuration = {
   isOrdered: true
 }
 
-/**
- * n1 and n3 have committed an entry that n2 lacks. Then a disk is corrupted, and its node detects the corruption.
- *
- * @category configurations
- */
+/** n1 and n3 have committed an entry that n2 lacks. Then a disk is corrupted, and its node detects the corruption. */
 export const damagedDisk: Configuration = {
   name: "damaged-disk",
   about: "a disk loses committed entries, detectably, while leaders change",
@@ -80,8 +64,6 @@ export const damagedDisk: Configuration = {
 /**
  * n3 lost a committed entry that it had acknowledged, and did not detect the loss. n1 has since reported the loss to
  * n3. A restart would discard that report, so this configuration allows no crashes.
- *
- * @category configurations
  */
 export const tornDisk: Configuration = {
   name: "torn-disk",
@@ -104,11 +86,7 @@ export const tornDisk: Configuration = {
   maxTerm: 3
 }
 
-/**
- * A node restarts with an empty disk after all disk IDs were recorded.
- *
- * @category configurations
- */
+/** A node restarts with an empty disk after all disk IDs were recorded. */
 export const lostDisk: Configuration = {
   name: "lost-disk",
   about: "a node restarts with an empty disk while leaders change",
