@@ -63,7 +63,7 @@ const cases: ReadonlyArray<readonly [string, object, Replicated.Allowed?]> = [
 ]
 
 for (const [name, request, allows] of cases) {
-  it.live(`only the log has the exception of ${name}`, () =>
+  it.effect(`only the log has the exception of ${name}`, () =>
     Effect.gen(function*() {
       const { logged, response } = yield* send(request, allows)
       assert.notInclude(response, secret)
@@ -72,7 +72,7 @@ for (const [name, request, allows] of cases) {
     }))
 }
 
-it.live("a declared error reaches the client", () =>
+it.effect("a declared error reaches the client", () =>
   Effect.gen(function*() {
     const { logged, response } = yield* send(command("Refuse"))
     assert.deepStrictEqual(JSON.parse(response).outcomes, [{ refused: { _tag: "Taken", by: secret } }])
