@@ -56,8 +56,8 @@ it.live("a route limits the timeout that a client can request", () =>
       [{ allows: ["read"] }, 5000, 200],
       [{ allows: ["read"] }, 100, 100],
       [{ allows: ["read"], maxStatementTimeout: 300 }, 5000, 300],
-      [{ maxStatementTimeout: "100 millis" }, undefined, 100],
-      [{}, 300, 300]
+      [{ allows: ["read"], maxStatementTimeout: "100 millis" }, undefined, 100],
+      [{ allows: ["read"], maxStatementTimeout: Infinity }, 300, 300]
     ]
     for (const [options, requested, effective] of cases) {
       const sql = yield* clientOf({ urls: [yield* serve(member.sql, options)], requestTimeout: 30_000 })
