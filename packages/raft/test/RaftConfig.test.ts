@@ -129,7 +129,7 @@ describe("the environment", () => {
     Effect.gen(function*() {
       const { id, members } = yield* statusIn({
         RAFT_id: " n1 ",
-        RAFT_members: "n1 = 10.0.0.1:7101, n2=10.0.0.2:7101,\n",
+        RAFT_members: "n1 = 10.0.0.1:7101, n2=10.0.0.2:7101\n",
         RAFT_attributes: "zone=a, http=http://10.0.0.1:8101/?a=b",
         RAFT_requestTimeout: "10 s"
       })

@@ -6,7 +6,6 @@ import * as Millis from "../../../shared/Millis.ts"
 import * as CallSpans from "../../observability/tracing/callSpans.ts"
 import * as Attachment from "../../primitives/attachment.ts"
 import * as PayloadDefaults from "../../schema/defaults/payloadDefaults.ts"
-import { withChangeWarning } from "../../service/client/changedPayloads.ts"
 import { clients, type Described } from "../../service/definition/registry.ts"
 import * as ClientStreams from "../../service/watch/clientStreams.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
@@ -83,7 +82,7 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
         )
       const label = `${described.id}.${tag}`
       const schema = operation.payloadSchema
-      client[tag] = PayloadDefaults.forCommand(label, schema, withChangeWarning(label, schema, send))
+      client[tag] = PayloadDefaults.forCommand(label, schema, send)
     }
     const requestOf = ({ options = {}, payload = {}, tag }: Watched) => {
       const { consistency } = options

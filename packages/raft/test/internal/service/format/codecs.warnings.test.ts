@@ -1,7 +1,6 @@
 /** A loss that older versions accept is still accepted, but is logged. */
-import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Option, Schema, SchemaTransformation } from "effect"
+import { Effect, Schema } from "effect"
 import { Replicated } from "effect-raft"
 import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
@@ -33,39 +32,6 @@ it.effect("warns about an initial state that is rejected until normalization is 
     const state = Schema.Struct({ all: Schema.Array(Schema.Int), last: Failed })
     assert.include(String(yield* logOf(machineOf(state, { all: [], last: new Failed({}) }))), "without normalization")
   }))
-
-const Price = Schema.Int.pipe(Schema.decodeTo(
-  Schema.Finite,
-  SchemaTransformation.transform({ decode: (cents) => cents / 100, encode: (price) => Math.floor(100 * price) })
-))
-
-const payloads: ReadonlyArray<readonly [Codec, (price: number) => unknown]> = [
-  [Price, (price) => price],
-  [Schema.Option(Price), Option.some],
-  [Schema.ReadonlyMap(Schema.String, Price), (price) => new Map([["tea", price]])],
-  [Schema.Array(Schema.Struct({ price: Price })), (price) => [{ undeclared: 1, price }]]
-]
-
-it.effect.each(payloads.map(([value, make]) => ({ value, make })))(
-  "warns once about a payload that its schema changes: %#",
-  ({ make, value }) => {
-    class Shop extends Replicated.Service<Shop>()("app/Shop", {
-      state: Schema.Int,
-      commands: { Sell: Replicated.command({ payload: { value } }) },
-      queries: {}
-    }) {}
-    return TestCluster.scenario(
-      Shop.toLayer(0, { Sell: (count) => [count + 1, undefined] }),
-      (cluster) =>
-        cluster.leader.run(Effect.gen(function*() {
-          const sell = (price: number) => logOf(Shop.use((shop) => shop.Sell({ value: make(price) })))
-          assert.isEmpty(yield* sell(0.5))
-          assert.include(String(yield* sell(0.58)), "the schema of app/Shop.Sell changes payload.value")
-          assert.isEmpty(yield* sell(0.58))
-        }))
-    )
-  }
-)
 
 it("fingerprints schemas that all refer to each other, in bounded time and space", () => {
   const fingerprintOf = (prefix: string) => {
