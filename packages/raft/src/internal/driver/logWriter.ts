@@ -57,11 +57,10 @@ export const make = (
     waiting = []
     const startedAt = clock.now()
     busySince = startedAt
-    const { write: store } = storage
     const options = { inBackground: inBackground() }
     const written = beforeInstall !== undefined && changes.some(isInstall)
-      ? Effect.andThen(beforeInstall, () => store(changes, options))
-      : (store.now ?? store)(changes, options)
+      ? Effect.andThen(beforeInstall, () => storage.write(changes, options))
+      : storage.write.now?.(changes, options) ?? storage.write(changes, options)
     return Effect.mapEager(written, () => {
       busySince = undefined
       onTimed(clock.now() - startedAt)

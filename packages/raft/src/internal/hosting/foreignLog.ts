@@ -7,6 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Entries from "../../Entries.ts"
+import * as StorageWrapper from "../../shared/StorageWrapper.ts"
 import { Foreign, type Loaded, type Storage, StorageError } from "../../Storage.ts"
 import * as Deduplicate from "../commands/sessions/deduplicate.ts"
 import { withRetries } from "../primitives/readRetries.ts"
@@ -39,7 +40,8 @@ const check = Effect.fnUntraced(function*(storage: Service, { log, snapshot }: L
 })
 
 /** Wraps a storage, so that opening it fails if the log has commands and none of them is for this node's services. */
-export const guard = (storage: Service, isOwn: IsOwn): Service => ({
-  ...storage,
-  open: (identity) => Effect.tap(storage.open(identity), (loaded) => check(storage, loaded, isOwn))
-})
+export const guard = (storage: Service, isOwn: IsOwn): Service =>
+  StorageWrapper.withOpen(
+    storage,
+    (identity) => Effect.tap(storage.open(identity), (loaded) => check(storage, loaded, isOwn))
+  )

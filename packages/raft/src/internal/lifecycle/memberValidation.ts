@@ -11,9 +11,9 @@ import * as MemberValidation from "../../engine/data/membership/MemberValidation
 import type { State } from "../../engine/data/State.ts"
 import type { Connection } from "../../Transport.ts"
 
-const validateForTransport = (members: ReadonlyArray<Member>, { faultOfMember }: Connection): string | undefined => {
+const validateForTransport = (members: ReadonlyArray<Member>, connection: Connection): string | undefined => {
   for (const member of members) {
-    const problem = faultOfMember?.(member)
+    const problem = connection.faultOfMember?.(member)
     if (problem !== undefined) return `${member.id}: ${problem}`
   }
   return undefined

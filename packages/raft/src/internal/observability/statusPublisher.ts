@@ -51,7 +51,8 @@ const logHealthChange = ({ isResolved, message }: LocalHealth.HealthChange) =>
 /** Returns a getter for the storage-related status fields. */
 const storageReport = Effect.fnUntraced(function*({ clock, current, hosted }: Options) {
   const storage = yield* Storage
-  const processInfo = ProcessInfo.make(storage, () => clock.now(), hosted.machine.files?.size)
+  const { files } = hosted.machine
+  const processInfo = ProcessInfo.make(storage, () => clock.now(), files?.size.bind(files))
   return () => ({ ...processInfo(), ...RecoveryStart.of(storage, current.state) })
 })
 

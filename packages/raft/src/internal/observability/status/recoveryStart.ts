@@ -7,13 +7,13 @@ import type { RetainedSnapshot, Storage } from "../../../Storage.ts"
  * snapshots.
  */
 export const of = (
-  { archive, snapshots }: Pick<Storage["Service"], "archive" | "snapshots">,
+  storage: Pick<Storage["Service"], "archive" | "snapshots">,
   { log: { boundary }, snapshot }: State
 ): { readonly recoverableFrom?: RetainedSnapshot } => {
-  if (snapshots === undefined) return {}
+  if (storage.snapshots === undefined) return {}
   if (boundary.index === 0) return { recoverableFrom: { index: 0 } }
   // The storage does not list a new snapshot until it is durable, so fall back to the engine's snapshot index.
-  const live = snapshots().find(({ index }) => index >= boundary.index) ?? { index: snapshot.index }
-  const archived = archive?.startFor(boundary.index)
+  const live = storage.snapshots().find(({ index }) => index >= boundary.index) ?? { index: snapshot.index }
+  const archived = storage.archive?.startFor(boundary.index)
   return { recoverableFrom: archived !== undefined && archived.index < live.index ? archived : live }
 }

@@ -3,7 +3,7 @@ import { assert } from "@effect/vitest"
 import type { Log, State } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
-import * as BoundAdapters from "effect-raft/shared/BoundAdapters"
+import * as StorageWrapper from "effect-raft/shared/StorageWrapper"
 import { type Identity, type Loaded, Storage, type StorageError, type StorageWrite } from "effect-raft/Storage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -70,7 +70,7 @@ export const withStorage = <E, A, E2>(
   Effect.scoped(Effect.gen(function*() {
     const storage = Context.get(yield* Layer.build(Layer.fresh(layer)), Storage)
     const loaded = yield* storage.open(self)
-    return yield* use({ ...BoundAdapters.storage(storage), loaded })
+    return yield* use({ ...StorageWrapper.withOpen(storage, (other) => storage.open(other)), loaded })
   }))
 
 export const load = <E>(layer: Layer.Layer<Storage, E>) => withStorage(layer, ({ loaded }) => Effect.succeed(loaded))

@@ -35,7 +35,7 @@ export const scratchFileCases = <E>(makeDisk: MakeDisk<E>) =>
                   ({ files }) =>
                     files?.scratch === undefined
                       ? skip(noScratch)
-                      : use({ remove: files.remove, scratch: files.scratch })
+                      : use({ remove: (name) => files.remove(name), scratch: files.scratch.bind(files) })
                 )
               )
           )
