@@ -63,7 +63,7 @@ it.effect("reads every date by one rule, except in a custom format", () =>
       dotted: "01.03.2027",
       note: "March 1"
     })
-    const { err, out } = yield* echo(everywhere("1 March 2027 12:00"))
+    const { err, out } = yield* echo(everywhere("2027-03-01 12:00"))
     assert.strictEqual(err, "")
     assert.deepStrictEqual(JSON.parse(out), everywhere("2027-03-01T12:00:00.000Z"))
     for (const [name, [, wrap]] of places) {

@@ -19,7 +19,7 @@ const decoderWith = (convert: (date: DateTime.Utc, text: string) => Option.Optio
   SchemaGetter.transformEffect((text: string) =>
     Effect.mapError(
       Effect.fromOption(Option.flatMap(DateText.parse(text), (date) => convert(date, text))),
-      () => new SchemaIssue.InvalidValue({ message: `the date is ambiguous or invalid. Write ${expected}` })
+      () => new SchemaIssue.InvalidValue({ message: `the date has another form, or does not exist. Write ${expected}` })
     )
   )
 

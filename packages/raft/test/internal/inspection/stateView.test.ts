@@ -220,7 +220,7 @@ it("a bound in JSON may be the start of a key, unless the stored strings are JSO
 
 it("an ambiguous or impossible date is neither a bound nor a key", () => {
   const days = typed(Schema.HashMap(Schema.Date, Schema.Int), HashMap.make([new Date("2030-05-01"), 1]))
-  assert.strictEqual(valueAt(days, "1 May 2030"), 1)
+  assert.strictEqual(valueAt(days, "2030-05-01"), 1)
   for (const text of ["2030-04-31", "05.01.2030"]) {
     assert.throws(() => valueAt(days, text), "ISO 8601")
     assert.throws(() => keys(posts, { index: "byDate", from: [text] }), "ISO 8601")
