@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Connect from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
+import * as MemberNames from "../connection/memberNames.ts"
 import * as NodeError from "../connection/nodeError.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as BlockedMembers from "../diagnostics/blockedMembers.ts"
@@ -117,7 +118,7 @@ export const command = Command.make(
   },
   Connect.handler(
     Effect.fnUntraced(function*(cluster, { id, json }) {
-      const name = Option.getOrUndefined(id)
+      const name = Option.isSome(id) ? yield* MemberNames.resolve(cluster, id.value) : undefined
       const taken = yield* Progress.during(
         take(cluster, name),
         Effect.succeed(`taking a snapshot on ${name ?? "the leader"}`)

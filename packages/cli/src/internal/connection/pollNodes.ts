@@ -67,6 +67,17 @@ export const make = Effect.fnUntraced(function*(cluster: Cluster, search?: FindL
   return { cluster: cluster.name, members, leader, responses, unreachable } satisfies PollNodes
 })
 
+/**
+ * Returns the status of a node that has the current membership, or fails if no node is reachable. The first response is
+ * not enough, because it may come from a removed node with an outdated membership.
+ */
+export const latestStatus = Effect.fnUntraced(function*(cluster: Cluster) {
+  const found = yield* Effect.result(FindLeader.find(cluster))
+  if (Result.isSuccess(found)) return found.success.status
+  const status = found.failure.anyResponded ? sourceOf(yield* make(cluster, found.failure)) : undefined
+  return status ?? (yield* found.failure)
+})
+
 /** Like `make`, and reports progress while waiting. */
 export const withProgress = (cluster: Cluster) =>
   Progress.during(make(cluster), Effect.succeed("waiting for responses"))

@@ -12,7 +12,7 @@ const hints: { readonly [Reason in Unreachable["reason"]]?: string } = {
   Certificate: "Check RAFT_TCP_TLS_CERTIFICATE, RAFT_TCP_TLS_KEY and RAFT_TCP_TLS_CA",
   Version: "Upgrade the node or this CLI, whichever is older",
   Cluster: "Set the cluster name with --cluster",
-  Name: "Specify the node ID, as in --nodes n1=HOST:PORT"
+  Name: "Specify the node ID, as in --nodes n1=HOST:PORT, or only the address. To use names, set RAFT_PEERS"
 }
 
 /** Matches the random client ID under which this process connects. */

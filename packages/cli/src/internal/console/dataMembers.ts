@@ -2,7 +2,8 @@
 import type * as SqlOperator from "@effect-raft/sql/SqlOperator"
 import * as Effect from "effect/Effect"
 import type { Cluster } from "../connection/connect.ts"
-import * as FindLeader from "../connection/findLeader.ts"
+import * as MemberNames from "../connection/memberNames.ts"
+import * as NodeError from "../connection/nodeError.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import { load } from "../load.ts"
@@ -11,25 +12,14 @@ import { nothingChanged } from "../terminal/failure.ts"
 export const loadSqlOperator = load(() => import("@effect-raft/sql/SqlOperator"))
 
 /**
- * Returns the status of a node that has the current membership. The first response is not enough, because it may come
- * from a removed node with an outdated membership.
- */
-const latestStatus = Effect.fnUntraced(function*(cluster: Cluster) {
-  const found = yield* Effect.result(FindLeader.find(cluster))
-  if (found._tag === "Success") return found.success.status
-  const { anyResponded, unreachable } = found.failure
-  const status = anyResponded ? PollNodes.sourceOf(yield* PollNodes.make(cluster, found.failure)) : undefined
-  return status ?? (yield* nothingChanged(`no node is reachable.\n${UnreachableHints.list(unreachable)}`))
-})
-
-/**
  * Returns the IDs of all members except witnesses, starting with the fastest to respond. `only` restricts the result to
  * that member.
  */
 export const find = Effect.fnUntraced(function*(cluster: Cluster, only?: string) {
-  const status = yield* latestStatus(cluster)
+  const status = yield* Effect.mapError(PollNodes.latestStatus(cluster), (error) => NodeError.toFailure(error))
+  const wanted = only === undefined ? undefined : yield* MemberNames.oneOf(only, status.members)
   const all = status.members.filter(({ isWitness }) => isWitness !== true).map(({ id }) => id)
-  const selected = all.filter((id) => only === undefined || id === only)
+  const selected = all.filter((id) => wanted === undefined || id === wanted)
   const fastest = selected.length < 2
     ? undefined
     : yield* Effect.raceAll(selected.map((id) => Effect.as(cluster.operator.node(id).status, id))).pipe(

@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Connect from "../connection/connect.ts"
+import * as MemberNames from "../connection/memberNames.ts"
 import * as NodeError from "../connection/nodeError.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
@@ -91,7 +92,8 @@ const clear = Command.make(
       Effect.fnUntraced(function*(cluster) {
         const poll = yield* PollNodes.withProgress(cluster)
         if (poll.responses.size === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
-        const targets = yield* targetsOf(poll, Option.getOrUndefined(id))
+        const member = Option.isSome(id) ? yield* MemberNames.oneOf(id.value, poll.members) : undefined
+        const targets = yield* targetsOf(poll, member)
         const { cleared, failures } = yield* clearOn(cluster, targets, Option.getOrUndefined(kind))
         const text = cleared.length === 0
           ? "No alarms to clear."

@@ -6,6 +6,7 @@ import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Connect from "../connection/connect.ts"
+import * as MemberNames from "../connection/memberNames.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as HelpText from "../flags/helpText.ts"
@@ -85,7 +86,7 @@ export const command = Command.make(
   },
   Connect.handler(Effect.fnUntraced(function*(cluster, { entry, id, json }) {
     const poll = yield* PollNodes.withProgress(cluster)
-    const names = Option.match(id, { onNone: () => defaultTargets(poll), onSome: (id) => [id] })
+    const names = Option.isSome(id) ? [yield* MemberNames.oneOf(id.value, poll.members)] : defaultTargets(poll)
     if (names.length === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
     const explanations = yield* Effect.forEach(
       names,

@@ -1,12 +1,13 @@
 /** `effect-raft wait`: blocks until there is a leader, or until one or all members are ready. */
 import type { LogPosition } from "effect-raft/engine"
-import { hostOf, isManaged, predecessorsOf } from "effect-raft/shared/PeerList"
+import { isManaged, predecessorsOf } from "effect-raft/shared/PeerList"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Connect from "../connection/connect.ts"
+import * as MemberNames from "../connection/memberNames.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as Timeout from "../connection/timeout.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
@@ -62,11 +63,10 @@ const unreachableReason = ({ unreachable }: PollNodes.PollNodes): string => {
   return `no node is reachable${first === undefined ? "" : `: ${UnreachableHints.messageOf(first)}`}`
 }
 
-/** The members that must be ready. A name in `RAFT_PEERS` stands for the ID that was generated from it. */
-const awaitedIds = (condition: Condition, ids: ReadonlyArray<string>): ReadonlyArray<string> => {
-  if (typeof condition === "string") return condition === "all" ? ids : []
-  const named = ids.filter((id) => hostOf(id) === condition.id)
-  return ids.includes(condition.id) || named.length === 0 ? [condition.id] : named
+/** The members that must be ready. */
+const awaitedIds = (condition: Condition, members: PollNodes.PollNodes["members"]): ReadonlyArray<string> => {
+  if (typeof condition === "object") return MemberNames.allOf(condition.id, members)
+  return condition === "all" ? members.map(({ id }) => id) : []
 }
 
 /** Polls until the condition holds. After each unsuccessful poll, calls `onPending` with the reason for waiting. */
@@ -85,7 +85,7 @@ export const until = Effect.fnUntraced(function*(
     const { responses, leader, members } = poll
     if (leader !== undefined && leader.term > target.term) target = { term: leader.term, index: leader.last }
     if (leader !== undefined && condition === "leader") return leader.id
-    const ids = awaitedIds(condition, members.map(({ id }) => id))
+    const ids = awaitedIds(condition, members)
     const checks = ids.map((id) => notReadyReason(cluster, id, poll, target.index))
     const reasons = (yield* Effect.all(checks, { concurrency: "unbounded" })).filter((reason) => reason !== undefined)
     if (leader !== undefined && reasons.length === 0) return leader.id

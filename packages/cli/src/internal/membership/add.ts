@@ -6,6 +6,7 @@ import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Connect from "../connection/connect.ts"
+import * as MemberNames from "../connection/memberNames.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as CatchUp from "../diagnostics/catchUp.ts"
 import * as HelpText from "../flags/helpText.ts"
@@ -41,7 +42,9 @@ const flags = {
 export const command = Command.make(
   "add",
   flags,
-  ({ address, id, ignoreHealth, json, learner, metadata, priority, timeout, witness, ...connection }) => {
+  Connect.handler(Effect.fnUntraced(function*(cluster, input) {
+    const { address, ignoreHealth, json, learner, metadata, priority, timeout, witness } = input
+    const id = yield* MemberNames.resolveAt(cluster, input.id, address)
     const member: Membership.Member = {
       id,
       address,
@@ -60,21 +63,20 @@ export const command = Command.make(
     }
     const pendingMessage =
       `${id} was added and will be promoted once it has caught up. To cancel, run \`effect-raft remove ${id}\`.`
-    return Connect.using(connection, (cluster) =>
-      Effect.andThen(
-        IdReuseCheck.check(cluster, id, address),
-        ApplyChange.make(cluster, choose, { ignoresHealth: ignoreHealth })
-      ).pipe(
-        (work) => CatchUp.during(work, { cluster, id, timeout, pendingMessage }),
-        Effect.flatMap((index) => {
-          const result = `Member ${id} ${hadRole === true ? "is already" : "added as"} a ${role}.${promotion}`
-          return learner
-            ? Output.print(json, result, { index })
-            : NewVoterCheck.report(cluster, id, index, result, json)
-        }),
-        Effect.andThen(learner ? UnreachableHints.warn(cluster, id, address) : Effect.void)
-      ))
-  }
+    yield* Effect.andThen(
+      IdReuseCheck.check(cluster, id, address),
+      ApplyChange.make(cluster, choose, { ignoresHealth: ignoreHealth })
+    ).pipe(
+      (work) => CatchUp.during(work, { cluster, id, timeout, pendingMessage }),
+      Effect.flatMap((index) => {
+        const result = `Member ${id} ${hadRole === true ? "is already" : "added as"} a ${role}.${promotion}`
+        return learner
+          ? Output.print(json, result, { index })
+          : NewVoterCheck.report(cluster, id, index, result, json)
+      }),
+      Effect.andThen(learner ? UnreachableHints.warn(cluster, id, address) : Effect.void)
+    )
+  }))
 ).pipe(
   Command.withShortDescription("Add a member"),
   Command.withDescription(

@@ -3,6 +3,7 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
+import * as MemberNames from "../connection/memberNames.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as Output from "../terminal/output.ts"
@@ -20,15 +21,20 @@ export const command = Command.make(
     json: Output.flag,
     ...Connect.flags
   },
-  Connect.handler((cluster, { address, id, json }) =>
-    ApplyChange.make(cluster, (membership) => TargetMembership.move(TargetMembership.of(membership), id, address), {
-      isReached: (members) => members.some((member) => member.id === id && member.address === address)
-    }).pipe(
+  Connect.handler(Effect.fnUntraced(function*(cluster, { address, id: name, json }) {
+    const id = yield* MemberNames.resolve(cluster, name)
+    yield* ApplyChange.make(
+      cluster,
+      (membership) => TargetMembership.move(TargetMembership.of(membership), id, address),
+      {
+        isReached: (members) => members.some((member) => member.id === id && member.address === address)
+      }
+    ).pipe(
       (work) => Progress.during(work, Effect.succeed(`updating the address of ${id}`)),
       Effect.flatMap((index) => Output.print(json, `Address of member ${id} updated to ${address}.`, { index })),
       Effect.andThen(UnreachableHints.warn(cluster, id, address))
     )
-  )
+  }))
 ).pipe(
   Command.withShortDescription("Update a member's address"),
   Command.withDescription(

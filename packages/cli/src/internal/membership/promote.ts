@@ -3,6 +3,7 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
+import * as MemberNames from "../connection/memberNames.ts"
 import * as CatchUp from "../diagnostics/catchUp.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as Output from "../terminal/output.ts"
@@ -18,32 +19,29 @@ export const command = Command.make(
     ...ApplyChange.flags,
     ...Connect.flags
   },
-  ({ id, ignoreHealth, json, timeout, ...connection }) => {
+  Connect.handler(Effect.fnUntraced(function*(cluster, { id: name, ignoreHealth, json, timeout }) {
+    const id = yield* MemberNames.resolve(cluster, name)
     let wasVoter: boolean | undefined
     const choose: ApplyChange.Choose = ({ voters }) => {
       // A retry may find the result of the first attempt.
       wasVoter ??= voters.includes(id)
       return { _tag: "Promote", id }
     }
-    return Connect.using(
-      connection,
-      (cluster) =>
-        ApplyChange.make(cluster, choose, { ignoresHealth: ignoreHealth }).pipe(
-          (work) =>
-            CatchUp.during(work, {
-              cluster,
-              id,
-              timeout,
-              pendingMessage:
-                `${id} is a learner and will be promoted once it has caught up. To remove it, run \`effect-raft remove ${id}\`.`
-            }),
-          Effect.flatMap((index) => {
-            const result = `Member ${id} ${wasVoter === true ? "is already a" : "promoted to"} voter.`
-            return NewVoterCheck.report(cluster, id, index, result, json)
-          })
-        )
+    yield* ApplyChange.make(cluster, choose, { ignoresHealth: ignoreHealth }).pipe(
+      (work) =>
+        CatchUp.during(work, {
+          cluster,
+          id,
+          timeout,
+          pendingMessage:
+            `${id} is a learner and will be promoted once it has caught up. To remove it, run \`effect-raft remove ${id}\`.`
+        }),
+      Effect.flatMap((index) => {
+        const result = `Member ${id} ${wasVoter === true ? "is already a" : "promoted to"} voter.`
+        return NewVoterCheck.report(cluster, id, index, result, json)
+      })
     )
-  }
+  }))
 ).pipe(
   Command.withShortDescription("Promote a learner to voter"),
   Command.withDescription(

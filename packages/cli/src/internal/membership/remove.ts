@@ -4,6 +4,7 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
+import * as MemberNames from "../connection/memberNames.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
@@ -34,14 +35,15 @@ export const command = Command.make(
     ...ApplyChange.flags,
     ...Connect.flags
   },
-  Connect.handler((cluster, { id, ignoreHealth, json }) =>
-    remove(cluster, id, ignoreHealth).pipe(
+  Connect.handler(Effect.fnUntraced(function*(cluster, { id: name, ignoreHealth, json }) {
+    const id = yield* MemberNames.resolve(cluster, name)
+    yield* remove(cluster, id, ignoreHealth).pipe(
       (work) => Progress.during(work, Effect.succeed(`removing ${id}`)),
       Effect.flatMap((index) =>
         Output.print(json, `Member ${id} removed. If it is still running, stop it now.`, { index })
       )
     )
-  )
+  }))
 ).pipe(
   Command.withShortDescription("Remove a member"),
   Command.withDescription(

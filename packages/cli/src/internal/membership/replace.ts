@@ -3,6 +3,7 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
+import * as MemberNames from "../connection/memberNames.ts"
 import * as CatchUp from "../diagnostics/catchUp.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as Output from "../terminal/output.ts"
@@ -24,8 +25,11 @@ export const command = Command.make(
     ...ApplyChange.flags,
     ...Connect.flags
   },
-  Connect.handler((cluster, { address, id, ignoreHealth, json, old, timeout }) =>
-    Effect.andThen(
+  Connect.handler(Effect.fnUntraced(function*(cluster, { address, ignoreHealth, json, timeout, ...names }) {
+    const id = yield* MemberNames.resolveAt(cluster, names.id, address)
+    // If the command is repeated, the new node is already a member, and may have the same name.
+    const old = yield* MemberNames.resolve(cluster, names.old, id)
+    yield* Effect.andThen(
       IdReuseCheck.check(cluster, id, address),
       ApplyChange.make(
         cluster,
@@ -46,7 +50,7 @@ export const command = Command.make(
         return NewVoterCheck.report(cluster, id, index, result, json)
       })
     )
-  )
+  }))
 ).pipe(
   Command.withShortDescription("Replace a member with a new node"),
   Command.withDescription(

@@ -5,6 +5,7 @@ import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
 import * as FindLeader from "../connection/findLeader.ts"
+import * as MemberNames from "../connection/memberNames.ts"
 import * as NodeError from "../connection/nodeError.ts"
 import * as Retry from "../connection/retry.ts"
 import * as BlockedMembers from "../diagnostics/blockedMembers.ts"
@@ -36,7 +37,8 @@ export const command = Command.make(
     json: Output.flag,
     ...Connect.flags
   },
-  Connect.handler(Effect.fnUntraced(function*(cluster, { id, json }) {
+  Connect.handler(Effect.fnUntraced(function*(cluster, { id: name, json }) {
+    const id = yield* MemberNames.resolve(cluster, name)
     const leader = yield* Progress.during(transfer(cluster, id), Effect.succeed(`transferring leadership to ${id}`))
     if (leader !== id) return yield* new Failure({ code: 1, sentence: `${leader} became leader instead of ${id}` })
     // A target can become blocked while it catches up.
