@@ -48,7 +48,11 @@ const schemaKeyword = /^(?:alter|analyze|attach|begin|commit|create|detach|drop|
 const hintFor = (sql: string): string => {
   if (kindOf(sql) !== "schema") return ""
   for (const { word } of scan(sql)) {
-    if (word !== ";") return schemaKeyword.test(word) ? "" : " (its first keyword is unknown; check it for a typo)"
+    if (word !== ";") {
+      return schemaKeyword.test(word)
+        ? ""
+        : " (its first keyword is unknown; check it for a typo or an invisible character)"
+    }
   }
   return ""
 }
