@@ -20,11 +20,14 @@ it.live.each<[TcpOptions.Input, Record<string, string>, string]>([
   [{ listen, secret, isSecretOptional: true }, {}, "could act as a node"],
   [{}, { RAFT_TCP_SECRET: text }, "RAFT_TCP_SECRET is set"],
   [{}, { RAFT_TCP_SECRET_FILE: "secret.txt" }, "RAFT_TCP_SECRET_FILE is set"]
-])("refuses to listen with %j", ([options, env, cause]) =>
-  Effect.map(Effect.flip(withEnvironment(env)(startNodeM(options))), (error) => {
-    assert.include(error.message, cause)
-    assert.strictEqual(Runtime.getErrorExitCode(error), 78)
-  }))
+])(
+  "refuses to listen with %j",
+  ([options, env, cause]) =>
+    Effect.map(Effect.flip(withEnvironment(env)(startNodeM(options))), (error) => {
+      assert.include(error.message, cause)
+      assert.strictEqual(Runtime.getErrorExitCode(error), 78)
+    })
+)
 
 it.live.each<[TcpOptions.Input, boolean]>([
   [{ listen, secret }, false],

@@ -29,9 +29,11 @@ const withConnections = async (
 }
 
 const ownersOf = (sockets: ReadonlyArray<Socket>, owners = new SocketOwners()) =>
-  Promise.all(sockets.map(({ localAddress = "", localPort = 0, remoteAddress = "", remotePort = 0 }) =>
-    owners.find({ host: remoteAddress, port: remotePort }, { host: localAddress, port: localPort })
-  ))
+  Promise.all(
+    sockets.map(({ localAddress = "", localPort = 0, remoteAddress = "", remotePort = 0 }) =>
+      owners.find({ host: remoteAddress, port: remotePort }, { host: localAddress, port: localPort })
+    )
+  )
 
 const ipv4 = ["127.0.0.1", "127.0.0.1"] as const
 const mapped = "::ffff:127.0.0.1"
