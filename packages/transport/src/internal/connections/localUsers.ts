@@ -12,13 +12,11 @@ const owners = new SocketOwners()
 
 const textOf = (path: string): Promise<string | undefined> => readFile(path, "latin1").catch(() => undefined)
 
-/** In a user namespace, all unmapped users appear under one ID, which therefore identifies nobody. */
+/** In a user namespace, all unmapped users appear under one ID, which therefore identifies no user. */
 const findUnmappedId = async (): Promise<number | undefined> => {
   if (/^\s*0\s+0\s+4294967295\s*$/.test(await textOf("/proc/self/uid_map") ?? "0 0 4294967295")) return undefined
   return Number(await textOf("/proc/sys/kernel/overflowuid") ?? 65_534)
 }
-
-let unmappedId: Promise<number | undefined> | undefined
 
 const closed = new Lost({ detail: "the peer closed the connection" })
 
@@ -35,10 +33,13 @@ export const judge = (owner: Owner, own: number | undefined, unmapped: number | 
   )
 }
 
-const judgeSocket = async ({ localAddress, localPort, remoteAddress, remotePort }: Socket) => {
+const judgeSocket = async (
+  { localAddress, localPort, remoteAddress, remotePort }: Socket,
+  unmappedId: Promise<number | undefined>
+) => {
   if (!localAddress || !localPort || !remoteAddress || !remotePort) return closed
   const owner = await owners.find({ host: remoteAddress, port: remotePort }, { host: localAddress, port: localPort })
-  return judge(owner, process.geteuid?.(), await (unmappedId ??= findUnmappedId()))
+  return judge(owner, process.geteuid?.(), await unmappedId)
 }
 
 /**
@@ -47,11 +48,14 @@ const judgeSocket = async ({ localAddress, localPort, remoteAddress, remotePort 
  */
 export const checkFor = (options: TcpOptions): NodeContext["checkUser"] => {
   if (process.platform !== "linux" || isGuarded(options) || options.allowsInsecure === true) return undefined
+  const unmappedId = findUnmappedId()
   return (socket, isDialled) => {
     // A Unix socket has no IP address. The permissions of its file decide who connects.
     if (!(socket instanceof Socket) || isIP(socket.localAddress ?? "") === 0) return undefined
     const host = socket.remoteAddress?.replace(/^::ffff:/, "")
     const isOtherMachine = isDialled && host !== undefined && !isLocal({ host, port: 0 })
-    return isOtherMachine ? undefined : judgeSocket(socket).catch(() => judge("unknown", undefined, undefined))
+    return isOtherMachine
+      ? undefined
+      : judgeSocket(socket, unmappedId).catch(() => judge("unknown", undefined, undefined))
   }
 }

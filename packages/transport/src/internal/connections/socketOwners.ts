@@ -113,7 +113,7 @@ export class SocketOwners {
       return lookups.size === 0
     }
     for (const table of this.#tables) {
-      // An unreadable table lists nobody. A kernel without IPv6 has no second table.
+      // An unreadable table lists no socket. A kernel without IPv6 has no second table.
       if (lookups.size > 0) await scan(table, isDone).catch(() => {})
     }
   }

@@ -1,10 +1,9 @@
 /** Tests whom a node without credentials talks to over loopback. */
-import { eventually } from "@effect-raft/testing/Stage"
 import { encodeHello, protocols } from "@effect-raft/transport/Handshake"
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
-import { spawn } from "node:child_process"
+import * as Child from "../../../../../test/fixtures/Child.ts"
 import { judge } from "../../../src/internal/connections/localUsers.ts"
 import { freePort } from "../../freePort.ts"
 import { quiet, startNodeM } from "../../loneNode.ts"
@@ -28,16 +27,10 @@ it.each(
 
 const nobody = 65_534
 
-/** Runs a script that drops its privileges, with `net` in scope. Returns what it has printed so far. */
+/** Runs a script that drops its privileges, with `net` in scope. */
 const asNobody = Effect.fnUntraced(function*(script: string) {
   const source = `const net = require("node:net"); process.setuid(${nobody}); ${script}`
-  const child = yield* Effect.acquireRelease(
-    Effect.sync(() => spawn(process.execPath, ["-e", source], { stdio: ["ignore", "pipe", "inherit"] })),
-    (child) => Effect.sync(() => child.kill())
-  )
-  let output = ""
-  child.stdout.on("data", (chunk) => void (output += chunk))
-  return () => output
+  return yield* Child.start(process.execPath, ["-e", source])
 })
 
 const hello = encodeHello({
@@ -67,10 +60,9 @@ describe.runIf(process.platform === "linux" && process.geteuid?.() === 0)("anoth
   ])("dials a node with $options", ({ isAdmitted, options }) =>
     Effect.gen(function*() {
       const m = yield* startNodeM(options)
-      const output = yield* asNobody(`(${greet})(net.connect(${m.port}, "127.0.0.1"))`)
-      yield* eventually("m answers", () => output() !== "")
+      const child = yield* asNobody(`(${greet})(net.connect(${m.port}, "127.0.0.1"))`)
+      yield* child.awaitOutput(isAdmitted ? /raft/ : /user 65534.*RAFT_TCP_SECRET/)
 
-      assert.strictEqual(/user 65534.*RAFT_TCP_SECRET/.test(output()), !isAdmitted)
       assert.lengthOf(yield* m.peers, isAdmitted ? 1 : 0)
     }).pipe(quiet))
 
@@ -78,11 +70,11 @@ describe.runIf(process.platform === "linux" && process.geteuid?.() === 0)("anoth
     Effect.gen(function*() {
       const port = yield* freePort
       const address = `127.0.0.1:${port}`
-      const output = yield* asNobody(`net.createServer(${greet}).listen(${port}, "127.0.0.1", () => console.log("up"))`)
-      yield* eventually("it listens", () => output() !== "")
+      const child = yield* asNobody(`net.createServer(${greet}).listen(${port}, "127.0.0.1", () => console.log("up"))`)
+      yield* child.awaitOutput(/^up$/m)
       const m = yield* startNodeM()
       yield* m.setMembers([{ id: "a", address }])
-      yield* eventually("m refuses", () => output().includes("RAFT_TCP_SECRET"))
+      yield* child.awaitOutput(/RAFT_TCP_SECRET/)
       assert.isEmpty(yield* m.peers)
 
       const self = { cluster: "test", node: "m", incarnation: 1, attributes: {}, isClient: true }
