@@ -144,6 +144,14 @@ export const identity: ReadonlyArray<Row> = [
     test: "packages/transport/test/TcpTransport.clients.system.test.ts"
   },
   {
+    name: "clients-operate-the-cluster",
+    file: "raft/operatorRights.ts",
+    find: "if (!isOperator) return",
+    replace: "if (false) return",
+    removes: "refuses an operator's requests from a client",
+    test: "packages/raft/test/internal/remote/operator/operatorServer.test.ts"
+  },
+  {
     name: "sender-is-not-checked",
     file: "transport/conversation.ts",
     find: "undefined || from !== this.peer.node",

@@ -7,7 +7,7 @@ import * as Table from "../terminal/table.ts"
 import type { Cluster } from "./connect.ts"
 
 const hints: { readonly [Reason in Unreachable["reason"]]?: string } = {
-  Secret: "Set RAFT_TCP_CLIENT_SECRET to the nodes' value, or RAFT_TCP_SECRET if they have no client secret " +
+  Secret: "Set RAFT_TCP_SECRET to the nodes' value " +
     "(with `Program.Network`, pass it to that transport). Whitespace and quotes are part of a secret",
   Certificate: "Check RAFT_TCP_TLS_CERTIFICATE, RAFT_TCP_TLS_KEY and RAFT_TCP_TLS_CA",
   Version: "Upgrade the node or this CLI, whichever is older",

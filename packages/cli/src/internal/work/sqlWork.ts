@@ -15,7 +15,7 @@ const open = Effect.fnUntraced(function*({ nodes, operator }: Target, mayWrite: 
     DataMembers.loadSqlOperator,
     (failure) => new Skipped({ message: messageOf(failure) })
   )
-  // A member with `allowsRemoteChanges: false` refuses every request. The session fails over after any other error.
+  // A member that forbids the console refuses every request. The session fails over after any other error.
   yield* Effect.catch(
     SqlOperator.running(operator, nodes[0]),
     (error) =>

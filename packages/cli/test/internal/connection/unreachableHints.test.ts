@@ -9,6 +9,6 @@ it("an unreachable node is listed with the reason and a hint", () => {
   ]
   assert.deepStrictEqual(UnreachableHints.list(errors).split("\n"), [
     "  n1  connect ECONNREFUSED 10.0.0.1:7101",
-    "  n2  this command does not know the secret. Set RAFT_TCP_CLIENT_SECRET to the nodes' value, or RAFT_TCP_SECRET if they have no client secret (with `Program.Network`, pass it to that transport). Whitespace and quotes are part of a secret"
+    "  n2  this command does not know the secret. Set RAFT_TCP_SECRET to the nodes' value (with `Program.Network`, pass it to that transport). Whitespace and quotes are part of a secret"
   ])
 })

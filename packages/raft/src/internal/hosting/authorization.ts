@@ -1,15 +1,20 @@
 /**
- * Authorization for browser clients: restricts which commands, queries and change feeds they may use.
+ * Authorization for the clients of routes and transports: restricts which commands, queries, change feeds and parts
+ * they may use.
  *
  * `RequestServer` receives wrapped services whose payload decoders throw unless the operation is allowed. Every request
  * therefore passes the same check, whether it is single, batched or a watch.
  */
+import * as Effect from "effect/Effect"
+import { readRequest } from "../remote/protocol/clientMessages.ts"
+import type { Channel, RequestServer } from "../remote/server/clientServer.ts"
 import { PolicyDefect } from "../remote/server/defectReports.ts"
+import type { ServedParts } from "../remote/server/partCalls.ts"
 import type { ServedService } from "../remote/server/queryHandler.ts"
 import type { Change } from "../service/definition/changeStream.ts"
 import { tagOf } from "../service/definition/commandVersions.ts"
 
-/** An operation that a browser client requests, as passed to an `Allowed` predicate. */
+/** An operation that a remote client requests, as passed to an `Allowed` predicate. */
 export interface Use {
   readonly kind: "command" | "query" | "changes"
   /** The service ID, such as `app/Events`. */
@@ -21,12 +26,14 @@ export interface Use {
 }
 
 /**
- * The operations that browser clients may use: an allowlist of names, or a predicate that is called for each command,
+ * The operations that remote clients may use: an allowlist of names, or a predicate that is called for each command,
  * query and stream.
  *
  * - `"app/Events.All"` allows one query or command. An allowed query may also be watched.
  * - `"app/Events.changes"` allows the change feed, which includes the payload and reply of every command.
  * - `"app/Events"` allows the whole service.
+ * - In a node's `allows`, `"effect-raft/Sql"` allows a whole part. A predicate receives it as a command without a
+ *   payload.
  */
 export type Allowed = ReadonlyArray<string> | ((use: Use) => boolean)
 
@@ -45,10 +52,9 @@ const namesOf = (services: Services): ReadonlyArray<string> =>
 /**
  * Reports the names in the allowlist that match nothing, because a misspelt name is the likely cause of a rejection.
  */
-const hintOf = (services: Services, names: ReadonlyArray<string>): string => {
-  const known = namesOf(services)
+const hintOf = (known: ReadonlyArray<string>, names: ReadonlyArray<string>, owner: string): string => {
   const unknown = names.filter((name) => !known.includes(name))
-  return unknown.length === 0 ? "" : `. The route allows ${unknown.join(", ")}, which this node does not have`
+  return unknown.length === 0 ? "" : `. ${owner} allows ${unknown.join(", ")}, which this node does not have`
 }
 
 const accepts = (predicate: (use: Use) => boolean, use: Use): boolean => {
@@ -60,25 +66,60 @@ const accepts = (predicate: (use: Use) => boolean, use: Use): boolean => {
   }
 }
 
-/** Wraps the services so that they reject operations that are not allowed. */
-export const limit = (services: Services, allowed: Allowed): Services => {
+/**
+ * The response to a read-only client that requests a session. No session is opened, so such clients cannot fill the
+ * session table. The client then sends its command without a session, and receives the authorization error.
+ */
+const withoutSession = "{\"seen\":0}"
+
+const opensSession = (text: string): boolean => {
+  const request = readRequest(text)
+  return request !== undefined && "do" in request && request.do.length === 0
+}
+
+/** Whether the names include at least one command. */
+const hasCommands = (services: Services, parts: ServedParts, names: ReadonlyArray<string>): boolean =>
+  [...parts].some(([id, { commands }]) => commands !== undefined && names.includes(id)) ||
+  [...services].some(([id, { commands }]) =>
+    names.includes(id) || [...commands.keys()].some((tag) => names.includes(`${id}.${tag}`))
+  )
+
+const wording = {
+  route: { clients: "browser clients", owner: "The route" },
+  transport: { clients: "remote clients", owner: "The node" }
+}
+
+/** Returns a variant of the server's `answer` that rejects the operations that are not allowed. */
+export const limit = (
+  server: RequestServer,
+  allowed: Allowed,
+  via: keyof typeof wording,
+  parts: ServedParts = new Map()
+): (request: string, channel: Channel) => Effect.Effect<string> => {
+  const { clients, owner } = wording[via]
   const names = typeof allowed === "function" ? [] : allowed
-  const hint = hintOf(services, names)
+  const hint = hintOf([...namesOf(server.services), ...parts.keys()], names, owner)
   const isAllowed = typeof allowed === "function"
     ? (use: Use) => accepts(allowed, use)
     : ({ name, service }: Pick<Use, "name" | "service">) => names.includes(service) || names.includes(name)
   const check = (use: Use): void => {
-    if (!isAllowed(use)) throw new Error(`browser clients may not use ${use.name}${hint}`)
+    if (!isAllowed(use)) throw new Error(`${clients} may not use ${use.name}${hint}`)
   }
-  return new Map([...services].map(([id, service]) => [id, limitOne(id, service, check)]))
+  const isPartAllowed = (id: string): boolean => {
+    try {
+      return isAllowed({ kind: "command", service: id, name: id, payload: undefined })
+    } catch {
+      return false
+    }
+  }
+  const services = new Map([...server.services].map(([id, service]) => [id, limitOne(id, service, check)]))
+  // A predicate is assumed to permit some commands.
+  const mayCommand = typeof allowed === "function" || hasCommands(services, parts, names)
+  return (request, channel) =>
+    !mayCommand && opensSession(request)
+      ? Effect.succeed(withoutSession)
+      : server.answer(request, { ...channel, services, parts: new Map([...parts].filter(([id]) => isPartAllowed(id))) })
 }
-
-/** Whether `allowed` permits at least one command. A predicate is assumed to permit some. */
-export const hasCommands = (services: Services, allowed: Allowed): boolean =>
-  typeof allowed === "function" ||
-  [...services].some(([id, { commands }]) =>
-    allowed.includes(id) || [...commands.keys()].some((tag) => allowed.includes(`${id}.${tag}`))
-  )
 
 const limitOne = (id: string, service: ServedService, check: (use: Use) => void): ServedService => {
   const { described, queries } = service

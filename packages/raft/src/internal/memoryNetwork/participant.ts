@@ -135,7 +135,7 @@ export class Participant {
       if (this.rejects(sender, handshake.past, known.isDialled)) this.disconnect(sender.id)
     }
     if (content === undefined || this.rejected.has(sender.id)) return
-    if (Text.isBytes(content)) this.onNote(content, sender.id, sender.isClient)
+    if (Text.isBytes(content)) this.onNote(content, sender.id, sender.isClient, true)
     else this.#receive(content, sender.self.incarnation, (known ?? { handshake }).handshake.past)
   }
 

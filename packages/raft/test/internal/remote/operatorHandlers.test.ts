@@ -57,7 +57,7 @@ const make = Effect.fnUntraced(function*(allowsChanges: boolean, rewrite = (requ
           }
           resume(Effect.succeed(response?.[1] ?? ""))
         }
-        deliver?.(encode(1, rewrite(request)), "operator", true)
+        deliver?.(encode(1, rewrite(request)), "operator", true, true)
       })
   }
   return { attachments, calls, remote: new Remote("n1", { endpoints, timeout: 1000 }) }

@@ -44,22 +44,14 @@ export const handlers = Effect.fnUntraced(function*(
   ]
 })
 
-const forbidden = "it has `allowsRemoteChanges: false`, which also forbids reading its state over the network"
-
-const explained = <A, E, R>(request: Effect.Effect<A, E, R>) =>
-  Effect.mapError(request, (error) =>
-    error instanceof Unreachable && error.reason === "Forbidden"
-      ? new Unreachable({ node: error.node, reason: error.reason, detail: forbidden })
-      : error)
-
 /** Creates an operator's methods. `node` is the name of `remote` in errors. */
 export const client = (remote: Pick<Remote, "ask" | "run">, node: string) => {
   // These requests change nothing, so a lost response leaves no doubt.
   const lost = () => Effect.fail(new Unreachable({ node, reason: "Silent", detail: "it stopped responding" }))
   const run = <P, A>(operation: Operations.Operation<P, A, InspectionError>, payload: P) =>
-    explained(Effect.catchTag(remote.run(operation, payload), "Unknown", lost))
+    Effect.catchTag(remote.run(operation, payload), "Unknown", lost)
   return {
-    services: explained(remote.ask(Operations.services, {})),
+    services: remote.ask(Operations.services, {}),
     state: (request: StateRequest) => run(Operations.state, request),
     exportState: Effect.fnUntraced(function*(request: typeof ExportRequest.Type) {
       const { bytes, opened: { asOf, rows } } = yield* ResponseStreams.receive(remote, {

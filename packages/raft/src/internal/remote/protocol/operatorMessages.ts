@@ -42,9 +42,13 @@ export const Response = Schema.Union([
   Schema.Struct({ working: Schema.Literal(true) }),
   /**
    * Why the node did nothing: the request is unsupported (`understood`), remote changes are forbidden (`allowed`), the
-   * node is at capacity (`now`), or the key is unknown (`known`).
+   * node is at capacity (`now`), or the key is unknown (`known`). With `needsOperator`, it is the sender's credentials
+   * that do not allow the request.
    */
-  Schema.Struct({ not: Schema.Literals(["understood", "allowed", "now", "known"]) })
+  Schema.Struct({
+    not: Schema.Literals(["understood", "allowed", "now", "known"]),
+    needsOperator: Schema.optionalKey(Schema.Literal(true))
+  })
 ])
 export type Response = typeof Response.Type
 

@@ -10,14 +10,14 @@ import { encode } from "../../../../src/internal/remote/protocol/requestFraming.
 /**
  * Starts a server whose snapshots complete when the test resolves `end`. Returns a function that sends it a request.
  */
-const start = Effect.fnUntraced(function*(allowsChanges = true) {
+const start = Effect.fnUntraced(function*(allowsChanges = true, isOperator = true) {
   const end = yield* Deferred.make<number>()
   const count = { taken: 0 }
   let deliver: (note: Uint8Array) => void = () => {}
   const responses: Array<unknown> = []
   const notes: Notes = {
     send: (_, note) => responses.push(JSON.parse(new TextDecoder().decode(note.subarray(4)))) > 0,
-    listen: (receive) => void (deliver = (note) => receive(note, "operator", true))
+    listen: (receive) => void (deliver = (note) => receive(note, "operator", true, isOperator))
   }
   const take = Effect.suspend(() => {
     count.taken++
@@ -44,6 +44,12 @@ const keyIn = (response: unknown): number =>
 const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) => Random.withSeed(effect, "server")
 
 describe("the operator server", () => {
+  it.effect("refuses a client's change in a form that 0.12.0 reads as forbidden", () =>
+    Effect.gen(function*() {
+      const { send } = yield* start(true, false)
+      assert.deepStrictEqual(yield* send({ open: "snapshot" }), { not: "allowed", needsOperator: true })
+    }))
+
   it.effect("starts a change once per key, however often the request is retried", () =>
     seeded(Effect.gen(function*() {
       const { send, count, end } = yield* start()

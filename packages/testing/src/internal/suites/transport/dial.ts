@@ -10,9 +10,9 @@ export const dialling = (on: Declare): void => {
     "Dialling",
     "connects to a node by address, and gets its ID",
     Effect.fnUntraced(function*(stage, lacks) {
-      const senders: Array<string> = []
+      const rights: Array<boolean | undefined> = []
       const a = yield* stage.join("a")
-      a.notes?.listen((_, from, isClient) => void (isClient && senders.push(from)))
+      a.notes?.listen((_note, _from, isClient, isOperator) => void (isClient && rights.push(isOperator)))
       const client = yield* stage.join("client", { isClient: true })
       const { dial, notes } = client
       if (dial === undefined || notes === undefined) return lacks(dial === undefined ? "dial" : "notes")
@@ -22,7 +22,8 @@ export const dialling = (on: Declare): void => {
         assert.strictEqual(yield* Effect.orDie(dial(contact)), "a")
         assert.isTrue(notes.send("a", new Uint8Array(1)))
       }
-      yield* eventually("a side-channel message arrives", () => senders.length > 0)
+      yield* eventually("a side-channel message arrives", () => rights.length > 0)
+      assert.isBoolean(rights[0], "`notes.listen` must pass `isOperator`, or no client can administer the cluster")
     })
   )
 
