@@ -327,7 +327,7 @@ it.live("a wrapper that forwards too few arguments makes every caller a client",
       ...notes,
       listen: (receive) => notes.listen((note, from, isClient) => receive(note, from, isClient))
     })
-    const node = yield* start(overTcp, {}, (transport) => ({
+    const node = yield* start(overTcp, {}, (transport: Transport["Service"]): Transport["Service"] => ({
       join: (own, receive) =>
         Effect.map(transport.join(own, receive), (all) => ({ ...all, ...all.notes && { notes: shortened(all.notes) } }))
     }))
