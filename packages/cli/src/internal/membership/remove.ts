@@ -5,10 +5,14 @@ import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Connect from "../connection/connect.ts"
 import * as MemberNames from "../connection/memberNames.ts"
+import * as NodeError from "../connection/nodeError.ts"
+import * as PollNodes from "../connection/pollNodes.ts"
 import * as HelpText from "../flags/helpText.ts"
+import { nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 import * as ApplyChange from "./applyChange.ts"
+import * as IdReuseCheck from "./idReuseCheck.ts"
 import * as TargetMembership from "./targetMembership.ts"
 
 /**
@@ -36,7 +40,13 @@ export const command = Command.make(
     ...Connect.flags
   },
   Connect.handler(Effect.fnUntraced(function*(cluster, { id: name, ignoreHealth, json }) {
-    const id = yield* MemberNames.resolve(cluster, name)
+    const status = yield* Effect.mapError(PollNodes.latestStatus(cluster), (error) => NodeError.toFailure(error))
+    const id = yield* MemberNames.oneOf(name, status.members)
+    const members = status.members.map((member) => member.id)
+    // A repeated command must not fall through to the member that has succeeded the removed one.
+    if (id !== name && (yield* IdReuseCheck.hasParticipated(cluster, name, members))) {
+      return yield* nothingChanged(`${name} has already been removed. To remove ${id} too, pass that ID`)
+    }
     yield* remove(cluster, id, ignoreHealth).pipe(
       (work) => Progress.during(work, Effect.succeed(`removing ${id}`)),
       Effect.flatMap((index) =>

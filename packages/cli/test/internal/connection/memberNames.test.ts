@@ -51,3 +51,13 @@ it.effect("a name of two members is rejected with their IDs", () =>
     }
     assert.lengthOf((yield* raft.summary).membership.members, 4)
   })))
+
+it.effect("a repeated `remove` spares the member that has the removed ID as its name", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const cluster = yield* RunningCluster.make({ ids: ["n1", ...ids] })
+    yield* TestNodes.result((yield* cluster.awaitLeader).raft.propose("one"))
+    assert.include((yield* cluster.effectRaft("remove", "n1")).out, "Member n1 removed")
+    const { code, err } = yield* cluster.effectRaft("remove", "n1")
+    assert.strictEqual(code, 2)
+    assert.include(err, "n1 has already been removed. To remove n1-0000000a too, pass that ID")
+  })))

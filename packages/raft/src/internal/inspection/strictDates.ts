@@ -1,4 +1,4 @@
-/** Rewrites a schema so that it decodes an operator's dates with `dateText.ts`. */
+/** Rewrites a schema so that it decodes an operator's dates with `DateText`. */
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
@@ -8,10 +8,10 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaTransformation from "effect/SchemaTransformation"
+import * as DateText from "../../shared/DateText.ts"
 import { changed } from "../schema/ast/decodingDefault.ts"
 import { mappedParts } from "../schema/ast/mappedParts.ts"
 import { idOf, someLinked } from "../schema/ast/schemaAst.ts"
-import * as DateText from "./dateText.ts"
 
 type AST = SchemaAST.AST
 

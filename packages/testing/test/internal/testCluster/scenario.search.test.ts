@@ -38,13 +38,16 @@ describe("a scenario's clocks", () => {
       { startDate }
     ))
 
-  it.effect.each(["soon", -1, Number.NaN])("reject the start date %s", (startDate) =>
-    Effect.gen(function*() {
-      const cause = yield* Effect.flip(
-        Effect.sandbox(TestCluster.scenario(Counter.layer, () => Effect.void, { startDate }))
-      )
-      assert.include(Cause.pretty(cause), "startDate must be a date in 1970 or later")
-    }))
+  it.effect.each(["soon", "01.03.2027", "2027-04-31", -1, Number.NaN])(
+    "reject the start date %s",
+    (startDate) =>
+      Effect.gen(function*() {
+        const cause = yield* Effect.flip(
+          Effect.sandbox(TestCluster.scenario(Counter.layer, () => Effect.void, { startDate }))
+        )
+        assert.include(Cause.pretty(cause), "startDate must be a date in 1970 or later")
+      })
+  )
 })
 
 describe("a scenario", () => {

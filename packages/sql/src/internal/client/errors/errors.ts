@@ -91,6 +91,7 @@ export const unavailable = (cause: Failure): Failed =>
   Effect.flatMap(OnOutage, (report) => {
     if (isUnserved(cause)) {
       const message = "no member accepts SQL from this client: set the option `allows` on the members, " +
+        `list "effect-raft/Sql" in the node's own \`allows\` if it has one, ` +
         "and connect with Replicated.client"
       return fail(new SqlError.AuthorizationError({ cause, message }))
     }

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { DateTime, Option } from "effect"
-import { parse } from "../../../src/internal/inspection/dateText.ts"
+import { parse } from "../../src/shared/DateText.ts"
 
 const millisOf = (text: string) => Option.getOrUndefined(Option.map(parse(text), DateTime.toEpochMillis))
 
@@ -10,6 +10,9 @@ it.each(Object.entries({
     "2027-03-01T12:00",
     "2027-03-01 12:00:00.000999",
     "2027-03-01 17:30:00+05:30",
+    "2027-03-01T17:30:00+0530",
+    "2027-03-01T12:00:00+0000",
+    "2027-03-01 04:00:00-08",
     "2027-03-01T13:00[Europe/Berlin]",
     "2027-03-01T13:00:00.000+01:00[Europe/Berlin]"
   ],
