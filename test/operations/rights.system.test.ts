@@ -33,7 +33,8 @@ const root = join(import.meta.dirname, "../..")
 const rows: Readonly<Record<string, ReadonlyArray<string>>> = {
   "List the members": ["who"],
   "Run commands and queries, and watch changes": ["do", "see", "any", "tell"],
-  "Use a part, such as SQL": ["part"],
+  "Run SQL": ["sql"],
+  "Use any other part": ["part"],
   "Read the status, history and diagnostics": [
     "status",
     "peers",
@@ -44,7 +45,7 @@ const rows: Readonly<Record<string, ReadonlyArray<string>>> = {
     "particulars"
   ],
   "List the services, and run a query with `call`": ["services", "lookUpCall", "prepareCall", "relayCall"],
-  "Run a command with `call`": ["recordCall"],
+  "Run a command with `call`": ["recordCall", "relayedCommand"],
   "Read any state with `state` or `export`": ["state", "openExport", "readExport", "closeExport"],
   "Use the SQL console": ["openPartRequest", "readPartResponse", "closePartRequest"],
   "Download the state, as a backup does": ["readSnapshot", "backedUp"],
@@ -177,6 +178,8 @@ interface Caller {
   readonly client: Send
   readonly operator: Send
   readonly join: Effect.Effect<boolean>
+  /** Whether `Sql.route` serves a statement. Other callers reach SQL as a part. */
+  readonly sql?: Effect.Effect<boolean>
 }
 
 const self = { cluster: "raft", incarnation: 0, attributes: {} }
@@ -208,10 +211,14 @@ const connect = Effect.fnUntraced(
   }
 )
 
-const overHttp = Effect.fnUntraced(function*({ services }: Node, { allows = () => true }: Settings) {
+const overHttp = Effect.fnUntraced(function*({ services }: Node, { allows }: Settings) {
   const [port] = yield* freePorts(1)
+  const routes = Layer.merge(
+    ClientRoute.layer("/raft", { allows: allows ?? (() => true) }),
+    Sql.route("/sql", { allows: allows === undefined ? ["read"] : [] })
+  )
   yield* Layer.build(
-    HttpRouter.serve(ClientRoute.layer("/raft", { allows }), { disableLogger: true }).pipe(
+    HttpRouter.serve(routes, { disableLogger: true }).pipe(
       Layer.provide([Layer.succeedContext(services), NodeHttpServer.layer(createServer, { host: "127.0.0.1", port })])
     )
   )
@@ -221,7 +228,10 @@ const overHttp = Effect.fnUntraced(function*({ services }: Node, { allows = () =
       const text = await (await fetch(`http://127.0.0.1:${port}/raft`, init)).text()
       return text.includes("this is not an effect-raft request") ? "" : text
     })
-  return { client: send, operator: send, join: Effect.succeed(false) } satisfies Caller
+  const sql = Effect.isSuccess(SqlClient.SqlClient.use((sql) => sql`SELECT 1`)).pipe(
+    Effect.provide(Sql.layerHttp({ urls: [`http://127.0.0.1:${port}/sql`] }))
+  )
+  return { client: send, operator: send, join: Effect.succeed(false), sql } satisfies Caller
 })
 
 const wait = 5000
@@ -231,19 +241,19 @@ let requests = 0
 const isServed = Effect.fnUntraced(function*(request: string, caller: Caller, node: Node) {
   const key = String(++requests).padStart(16, "0")
   const has = (part: string, body: object) => Effect.map(caller.client(body), (text) => text.includes(part))
+  const command = { do: [["app/Counter", "Add", {}]], key, first: 1, wait, speaks: ClientMessages.speaks }
+  if (request === "sql" && caller.sql !== undefined) return yield* caller.sql
   switch (request) {
     case "join":
       return yield* caller.join
     case "who":
       return yield* has("\"members\"", { who: "members" })
     case "do":
-      return yield* has("\"ok\"", {
-        do: [["app/Counter", "Add", {}]],
-        key,
-        first: 1,
-        wait,
-        speaks: ClientMessages.speaks
-      })
+      return yield* has("\"ok\"", command)
+    case "relayedCommand": {
+      const payload = { request: JSON.stringify(command), showsRedacted: false }
+      return (yield* caller.operator({ ask: "relayCall", payload })).includes("\\\"ok\\\"")
+    }
     case "see":
       return yield* has("\"ok\"", query)
     case "any":
@@ -253,6 +263,7 @@ const isServed = Effect.fnUntraced(function*(request: string, caller: Caller, no
       yield* node.add
       return yield* has("\"Applied\"", { tell: "app/Counter", after, wait })
     }
+    case "sql":
     case "part": {
       const text = yield* caller.client({ part: "effect-raft/Sql", call: key, start: { body: "" }, wait })
       return text !== "" && !text.includes("\"absent\"")
@@ -284,7 +295,8 @@ const allSettings: ReadonlyArray<Settings> = [{}, { allows: [] }, { allowsRemote
 
 it("SECURITY.md has a row for every kind of request, and a column for every kind of caller", () => {
   const ofClients = ClientMessages.Request.members.map(({ fields }) => Object.keys(fields)[0])
-  assert.sameMembers(Object.values(rows).flat(), [...ofClients, ...operations.map(({ name }) => name), "join"])
+  const others = ["join", "relayedCommand", "sql"]
+  assert.sameMembers(Object.values(rows).flat(), [...ofClients, ...operations.map(({ name }) => name), ...others])
   assert.deepStrictEqual(table.map(([request]) => request), Object.keys(rows))
   assert.sameMembers(heading.slice(1), [...new Set(overTls.callers.map(([column]) => column)), "HTTP client"])
 })

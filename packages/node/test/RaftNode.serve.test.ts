@@ -112,6 +112,13 @@ it.effect("a test refuses a node that has its production settings", () =>
     for (const exit of exits) assert.include(String(exit), "already has its production layers")
   }))
 
+it.effect("the settings refuse `allows`, which would limit no client there", () =>
+  Effect.gen(function*() {
+    const options = { directory: "unused", allows: [] }
+    const error = yield* Effect.flip(Layer.build(RaftNode.layerSettings(options)))
+    assert.include(error.message, "pass `allows` to RaftNode.serve")
+  }))
+
 it.effect("a TestCluster refuses a node that has its own layers", () =>
   Effect.map(
     Effect.exit(TestCluster.scenario(inTest, () => Effect.void)),
