@@ -43,7 +43,7 @@ describe.runIf(process.platform === "linux")("the owner of a socket", () => {
   for (const hosts of [ipv4, ["127.0.1.1", "127.0.1.1"] as const, ...hasIPv6 ? ipv6 : []]) {
     it(`is found for a burst of connections to ${hosts.join(" as ")}`, () =>
       withConnections(hosts, 50, async (accepted) => {
-        assert.deepStrictEqual(await ownersOf(accepted), accepted.map(() => process.geteuid?.()))
+        assert.deepStrictEqual(await ownersOf(accepted), accepted.map(() => process.geteuid?.() ?? "unknown"))
       }))
   }
 
