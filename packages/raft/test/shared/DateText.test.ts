@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { DateTime, Option } from "effect"
-import { parse } from "../../src/shared/DateText.ts"
+import { parse, zoneOf } from "../../src/shared/DateText.ts"
 
 const millisOf = (text: string) => Option.getOrUndefined(Option.map(parse(text), DateTime.toEpochMillis))
 
@@ -30,4 +30,10 @@ it.each([
   ["skipped or repeated in its zone", ["2027-03-28T02:30[Europe/Berlin]", "2027-10-31T02:30[Europe/Berlin]"]]
 ])("rejects a date that is %s", (_, texts) => {
   for (const text of texts) assert.isUndefined(millisOf(text), text)
+})
+
+it("finds the zone of a date in its region, or else in its offset", () => {
+  const ends = ["+0800", "-08", "+05:30", "Z", "+01:00[Europe/Berlin]", ""]
+  const zones = ends.map((end) => zoneOf(`2027-03-01T12:00${end}`))
+  assert.deepStrictEqual(zones, ["+08:00", "-08:00", "+05:30", "+00:00", "Europe/Berlin", undefined])
 })

@@ -43,6 +43,12 @@ const fromEach = Effect.fnUntraced(function*<A>(
   }
 })
 
+/** A source that was skipped may have the work, so its absence is certain only without warnings. */
+const absent = (sentence: string, warnings: ReadonlyArray<string>) =>
+  warnings.length === 0
+    ? nothingChanged(escaped(sentence))
+    : new Failure({ code: 1, sentence: escaped(`${sentence}, in the sources that could be reached`) })
+
 const about = "Covers SqlQueue, ReplicatedCron and @effect-raft/stores (entities, workflows, cron jobs and queues)."
 
 export const command = Command.make(
@@ -91,10 +97,10 @@ export const retry = Command.make(
   Connect.handler(Effect.fnUntraced(function*(cluster, { activities, id, json, name }) {
     const target = yield* targetOf(cluster)
     const sources = (yield* loadSources).forRetry(activities)
-    const { failure, values } = yield* fromEach(sources, (source) => source.retry(target, name, id))
+    const { failure, values, warnings } = yield* fromEach(sources, (source) => source.retry(target, name, id))
     const retried = values.flat()
     if (retried.length === 0) {
-      return yield* failure ?? nothingChanged(escaped(notFound(name, id, activities)))
+      return yield* failure ?? absent(notFound(name, id, activities), warnings)
     }
     const count = retried.length > 1 ? `: ${retried.length} failures have this name and ID` : ""
     yield* Output.print(json, escaped(`Retrying ${name} ${id}${count}.`), { retried })
@@ -129,7 +135,7 @@ export const remove = Command.make(
     const refusals = values.flatMap((removal) => removal.refusals).join("; ")
     if (deleted.length === 0) {
       const notFound = `found no job, workflow or entity ${name} with ID ${id}`
-      return yield* failure ?? nothingChanged(escaped(refusals || notFound))
+      return yield* failure ?? (refusals === "" ? absent(notFound, warnings) : nothingChanged(escaped(refusals)))
     }
     yield* Output.print(json, escaped(`Deleted ${name} ${id}.`), { deleted })
     // Work with the same name and ID may remain in another source.

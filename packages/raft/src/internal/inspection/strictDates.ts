@@ -24,8 +24,8 @@ const decoderWith = (convert: (date: DateTime.Utc, text: string) => Option.Optio
   )
 
 const toZoned = (date: DateTime.Utc, text: string) => {
-  const timeZone = DateText.regionOf(text)
-  return timeZone === undefined ? DateTime.makeZonedFromString(text) : DateTime.makeZoned(date, { timeZone })
+  const timeZone = DateText.zoneOf(text)
+  return timeZone === undefined ? Option.none() : DateTime.makeZoned(date, { timeZone })
 }
 
 /** Effect's decoders and their replacements. A custom decoder is kept, because it defines a format of its own. */
