@@ -310,6 +310,21 @@ importers:
         specifier: workspace:^
         version: link:../../packages/raft
 
+  examples/webhooks:
+    dependencies:
+      '@effect-raft/node':
+        specifier: workspace:^
+        version: link:../../packages/node
+      '@effect/platform-node':
+        specifier: 4.2.1
+        version: 4.2.1(effect@4.2.1)(redis@6.3.1(@opentelemetry/api@1.10.0))
+      effect:
+        specifier: 4.2.1
+        version: 4.2.1
+      effect-raft:
+        specifier: workspace:^
+        version: link:../../packages/raft
+
   examples/websocket:
     dependencies:
       '@effect-raft/node':
