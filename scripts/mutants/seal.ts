@@ -13,7 +13,7 @@ export const seal: ReadonlyArray<Row> = [
   {
     name: "leader-logs-no-date-for-the-seal",
     file: "raft/clusterDate.ts",
-    find: " || this.isEnabled || seals?.() === true",
+    find: " || this.isEnabled || needsDate?.() === true",
     replace: "",
     removes: "logs a date for handlers that read the clock",
     test: "packages/raft/test/internal/service/seal/entryClock.test.ts"

@@ -52,7 +52,7 @@ const run = Effect.fnUntraced(function*(
           work: (mail) => Effect.andThen(Effect.sync(() => attempts.push(mail.id)), work(mail)),
           done: ({ id }) => mails.Remove({ id })
         },
-        { ...options, skipsOutdated: true }
+        { skipsOutdated: true, ...options }
       )
       yield* Effect.timeoutOption(outbox, "1 minute")
       head = (yield* mails.Next())?.id
@@ -72,6 +72,24 @@ const failingOnce = () => {
   return ({ id }: Mail) => calls++ === 0 ? failAfter("Failed", id) : Effect.void
 }
 const isCancelled = ({ id }: Mail) => id === 1 ? failAfter("Remove", id) : Effect.void
+
+const byDefault = { skipsOutdated: undefined, retry: Schedule.spaced("4 seconds") }
+
+it.effect("by default, an item that is removed between two attempts is skipped", () => {
+  const cancel = Effect.forkDetach(Effect.delay(Mails.use((mails) => mails.Remove({ id: 1 })), "1 second"))
+  return Effect.map(
+    run(watch, ({ id }) => id === 1 ? Effect.andThen(cancel, Effect.fail("bounced")) : Effect.void, byDefault),
+    (result) => assert.deepStrictEqual(result, { attempts: [1, 2], head: undefined })
+  )
+})
+
+it.effect("by default, an item that only its second attempt hides is retried", () => {
+  const steps = [Effect.fail("bounced"), failAfter("Remove", 1)]
+  return Effect.map(
+    run(watch, () => steps.shift() ?? Effect.void, byDefault),
+    (result) => assert.deepStrictEqual(result, { attempts: [1, 1, 1, 2], head: undefined })
+  )
+})
 
 const hidingStreams = [
   ["deduplication by ID", deduplicated(watch)],

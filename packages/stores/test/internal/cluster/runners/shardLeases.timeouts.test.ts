@@ -45,8 +45,17 @@ it.effect("a partitioned runner shuts down within seconds", () =>
     const { cutOff, storage } = yield* start
     yield* cutOff
     const startedAt = yield* Clock.currentTimeMillis
-    yield* Effect.ignore(storage.unregister(ann))
+    // A finalizer runs outside the scope of the loop that registered the runner.
+    yield* Effect.ignore(Effect.scoped(storage.unregister(ann)))
     yield* Effect.forEach(shards, (shard) => storage.release(ann, shard))
     yield* storage.releaseAll(ann)
     assert.isBelow((yield* Clock.currentTimeMillis) - startedAt, 4000)
+  }).pipe(Effect.scoped, inCluster))
+
+it.effect("a runner that unregisters itself during an outage still waits for the cluster", () =>
+  Effect.gen(function*() {
+    const { cutOff, storage } = yield* start
+    yield* cutOff
+    const unregistered = yield* Effect.timeoutOption(Effect.exit(storage.unregister(ann)), "5 seconds")
+    assert.deepStrictEqual(unregistered, Option.none())
   }).pipe(Effect.scoped, inCluster))
