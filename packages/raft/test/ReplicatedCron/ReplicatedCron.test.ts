@@ -77,11 +77,14 @@ it.effect("skewed clocks neither repeat nor skip an occurrence", () =>
     assert.deepStrictEqual(started, [1, 2, 3, 4])
   }))
 
-it.effect.each(ids)("a clock that is two hours ahead on %s follows the cluster's date", (fast) =>
-  scenario((id) => ({ skew: id === fast ? 120 * minute : 0 }), function*(_, { started }) {
-    yield* until(2.5)
-    assert.deepStrictEqual(started, [1, 2])
-  }))
+it.effect.each(ids)(
+  "a clock that is two hours ahead on %s follows the cluster's date",
+  (fast) =>
+    scenario((id) => ({ skew: id === fast ? 120 * minute : 0 }), function*(_, { started }) {
+      yield* until(2.5)
+      assert.deepStrictEqual(started, [1, 2])
+    })
+)
 
 it.effect("a changed schedule has no backlog, and an occurrence of both schedules runs once", () => {
   let cron = Cron.parseUnsafe("1,5,7 * * * *")

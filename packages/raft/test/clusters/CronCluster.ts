@@ -49,8 +49,8 @@ export const scenario = (
       runs.finished.push(at)
     })
     return ReplicatedCron.make({ name: "job", cron: Cron.parseUnsafe("* * * * *"), execute, ...job }).pipe(
-      Layer.provide(skewed(skew)),
-      Layer.provideMerge(ReplicatedCron.layer(options))
+      Layer.provideMerge(ReplicatedCron.layer(options)),
+      Layer.provide(skewed(skew))
     )
   }
   return TestCluster.scenario(node, (cluster) => Effect.gen(() => program(cluster, runs)), { seed })
