@@ -5,6 +5,14 @@ const test = "test/work/rule.search.test.ts"
 
 export const work: ReadonlyArray<Row> = [
   {
+    name: "restore-reuses-item-ids",
+    file: "raft/idFloor.ts",
+    find: "running.floor = floor",
+    replace: "running.floor = 0",
+    removes: "gives no new item of an outbox an ID from before a restore",
+    test: "packages/raft/test/internal/capabilities/idFloor.test.ts"
+  },
+  {
     name: "suspects-run-together",
     file: "raft/isolation.ts",
     find: "this.turn === undefined || this.turn.until <= Monotonic.nowOf(this.clock)",

@@ -1,0 +1,39 @@
+import { assert, it } from "@effect/vitest"
+import { Schema } from "effect"
+import { Outbox } from "effect-raft"
+import * as IdFloor from "../../../src/internal/capabilities/idFloor.ts"
+import { SessionTable } from "../../../src/internal/commands/sessions/sessionTable.ts"
+import { LeaderEntries } from "../../../src/internal/commands/time/leaderEntries.ts"
+
+const empty = Outbox.empty(Outbox.schema(Schema.String))
+const nextId = (agreed: ReadonlyArray<string>) =>
+  IdFloor.using(IdFloor.floorIn(agreed), () => Outbox.add(empty, "item").lastId)
+
+it("IDs count from 1 in a new cluster, and from the time in microseconds in a restored one", () => {
+  const original = IdFloor.record(["other"], { origin: 25, hasWholeLog: true }, 1000)
+  const restored = IdFloor.record(original, { origin: 2, hasWholeLog: false }, 3000)
+  assert.deepStrictEqual([nextId(original), nextId(restored), Outbox.add(empty, "item").lastId], [1, 3_000_001, 1])
+  assert.deepStrictEqual([IdFloor.isRecorded(original, 2), IdFloor.isRecorded(restored, 2)], [false, true])
+  // Logs store this form.
+  assert.deepStrictEqual(restored, ["other", "effect-raft/ids 2 3000000"])
+})
+
+it("a wrong clock neither lowers the floor nor makes an ID unsafe", () => {
+  const after = (date: number) => IdFloor.record(["effect-raft/ids 2 3000000"], { origin: 3, hasWholeLog: false }, date)
+  assert.strictEqual(nextId(after(0)), 3_000_001)
+  assert.isTrue(Number.isSafeInteger(nextId(after(2 ** 47))))
+})
+
+it("a leader logs a missing floor at once in each term, and with the agreed date in a date entry", () => {
+  let term = 1
+  const entries = new LeaderEntries({
+    sessionTable: new SessionTable(),
+    common: () => [],
+    idRecord: () => ({ origin: 2, hasWholeLog: false, term, date: 5 }),
+    limits: { electionTimeout: 1000, heartbeatInterval: 100 }
+  })
+  const floors = (date?: number) => entries.next(0, undefined, date).map(({ agreed = [] }) => IdFloor.floorIn(agreed))
+  assert.deepStrictEqual([floors(), floors(), floors(7)], [[5000], [], [7000]])
+  term++
+  assert.deepStrictEqual(floors(), [5000])
+})
