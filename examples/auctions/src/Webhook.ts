@@ -2,10 +2,17 @@
 import { Array, Config, Effect, Layer, Schema } from "effect"
 import { Outbox, Replicated } from "effect-raft"
 import { HttpClient, HttpClientRequest } from "effect/http"
-import { AuctionEvent } from "./Model.ts"
+import { AuctionEvent, keyOf } from "./Model.ts"
 import { Auctions } from "./service/Auctions.ts"
 
-const withEvents = HttpClientRequest.schemaBodyJson(Schema.Array(AuctionEvent))
+const withEvents = HttpClientRequest.schemaBodyJson(
+  Schema.Array(Schema.Struct({ key: Schema.String, ...AuctionEvent.fields }))
+)
+
+const withKey = (event: AuctionEvent) => {
+  const { activity, createdAt, id } = event
+  return { key: keyOf(event), id, createdAt, activity }
+}
 
 export const layer = Layer.unwrap(Effect.gen(function*() {
   const url = yield* Config.URL("WEBHOOK_URL")
@@ -14,7 +21,7 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
   return Outbox.make({
     name: "webhook",
     next: Replicated.watch(Auctions, "Undelivered"),
-    execute: (events) => Effect.flatMap(withEvents(HttpClientRequest.post(url), events), client.execute),
+    execute: (events) => Effect.flatMap(withEvents(HttpClientRequest.post(url), events.map(withKey)), client.execute),
     done: (events) => auctions.MarkDelivered({ id: Array.lastNonEmpty(events).id }),
     timeout: "10 seconds",
     // After a crash, another node takes over when the lease expires.

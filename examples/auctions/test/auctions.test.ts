@@ -10,7 +10,7 @@ import { Api } from "../src/http/Api.ts"
 import { newKey } from "../src/http/Client.ts"
 import { handlers } from "../src/http/Routes.ts"
 import { Stopping } from "../src/http/Server.ts"
-import { AccountId, AuctionEvent, ListingId, type NewListing, randomId } from "../src/Model.ts"
+import { AccountId, ListingId, type NewListing, randomId } from "../src/Model.ts"
 import { openingBalance } from "../src/service/Accounts.ts"
 import { Auctions } from "../src/service/Auctions.ts"
 import * as Webhook from "../src/Webhook.ts"
@@ -149,22 +149,35 @@ describe("events", () => {
   it.effect("resumes a feed after its last event, and continues with new events", () =>
     Effect.gen(function*() {
       const { api, bid, bob } = yield* setup
-      const feed = yield* api.feed({ headers: { "last-event-id": 3 } })
+      const earlier = yield* Stream.runCollect(Stream.take(yield* api.feed({ headers: {} }), 3))
+      const feed = yield* api.feed({ headers: { "last-event-id": earlier[2]?.id ?? "" } })
       const reader = yield* feed.pipe(Stream.take(2), Stream.runCollect, Effect.forkChild)
       yield* TestClock.adjust("1 minute")
       yield* bid(bob, 100)
       const items = yield* Fiber.join(reader)
-      assert.deepStrictEqual(items.map(({ data, id }) => [id, data.activity._tag]), [[4, "Listed"], [5, "BidPlaced"]])
+      assert.deepStrictEqual(items.map(({ data }) => [data.id, data.activity._tag]), [[4, "Listed"], [5, "BidPlaced"]])
     }).pipe(Effect.provide(app)))
+
+  it.effect.each(["3-1", "900-1", "bad"])(
+    "starts a feed again if its last event is unknown, as after a restore: %s",
+    (key) =>
+      Effect.gen(function*() {
+        const { api } = yield* setup
+        const items = yield* Stream.runCollect(Stream.take(yield* api.feed({ headers: { "last-event-id": key } }), 1))
+        assert.deepStrictEqual(items.map(({ data }) => data.id), [1])
+      }).pipe(Effect.provide(app))
+  )
 
   it.effect("repeats a batch until the webhook accepts it", () =>
     Effect.gen(function*() {
       const { api } = yield* setup
       const batches: Array<Array<number>> = []
       const receiver = HttpClient.make((request) =>
-        HttpServerRequest.schemaBodyJson(Schema.Array(AuctionEvent)).pipe(
+        HttpServerRequest.schemaBodyJson(Schema.Array(Schema.Struct({ key: Schema.String }))).pipe(
           Effect.provideService(HttpServerRequest.HttpServerRequest, HttpServerRequest.fromClientRequest(request)),
-          Effect.map((events) => batches.push(events.map(({ id }) => id)) === 1 ? 500 : 200),
+          Effect.map((events) =>
+            batches.push(events.map(({ key }) => Number(/^(\d+)-\d+$/.exec(key)?.[1]))) === 1 ? 500 : 200
+          ),
           Effect.map((status) => HttpClientResponse.fromWeb(request, new Response(null, { status }))),
           Effect.orDie
         )

@@ -15,14 +15,14 @@ it("the page reopens a feed that the browser has given up, and shows each event 
       sources.push(this)
     }
   }
-  const prepend = ({ textContent }: { textContent: string }) => shown.push(textContent.split(" · ")[1] ?? "")
+  const prepend = ({ textContent }: { textContent: string }) => shown.push(textContent.split(" · ").at(-1) ?? "")
   runInNewContext(/<script type="module">(.*)<\/script>/s.exec(page)?.[1] ?? "", {
     EventSource: Source,
     setTimeout: (run: () => void) => run(),
     document: { querySelector: () => ({ prepend, children: [] }), createElement: () => ({}) }
   })
-  const send = (id: number) =>
-    sources.at(-1)?.onmessage({ data: JSON.stringify({ id, createdAt: 0, activity: { _tag: `Event${id}` } }) })
+  const send = (id: number, createdAt = 0) =>
+    sources.at(-1)?.onmessage({ data: JSON.stringify({ id, createdAt, activity: { _tag: `Event${id}` } }) })
 
   const [first = assert.fail("the page opens no feed")] = sources
   send(1)
@@ -34,4 +34,7 @@ it("the page reopens a feed that the browser has given up, and shows each event 
   send(1)
   send(2)
   assert.deepStrictEqual(shown, ["Event1", "Event2"])
+  send(2, 1000)
+  send(4, 1000)
+  assert.match(shown.slice(2).join(), /^A restore .*,Event2,Some events are no longer available\.,Event4$/)
 })

@@ -18,13 +18,17 @@ class Orders extends Replicated.Service<Orders>()("test/Orders", {
 }) {}
 
 const nodeOf = (directory: string, env: Record<string, string>, { featureLevel, time }: Variant) => {
-  const service = Orders.toLayer({ mails: Outbox.empty(Mails) }, {
-    Add: (state, { text }) => {
-      const mails = Outbox.add(state.mails, text)
-      return [{ mails }, mails.lastId]
+  const service = Orders.toLayer(
+    { mails: Outbox.empty(Mails) },
+    {
+      Add: (state, { text }) => {
+        const mails = Outbox.add(state.mails, text)
+        return [{ mails }, mails.lastId]
+      },
+      Pending: ({ mails }) => Outbox.counts(mails).pending
     },
-    Pending: ({ mails }) => Outbox.counts(mails).pending
-  }, time === undefined ? {} : { time })
+    time === undefined ? {} : { time }
+  )
   return Layer.provide(RaftNode.layer([service], { directory, exitOnFatal: false }), [
     RaftConfig.layer({ ...busyMachine, featureLevel }),
     ConfigProvider.layer(ConfigProvider.fromEnvRecord(env))
@@ -57,44 +61,55 @@ const variants: ReadonlyArray<Variant> = [
   { featureLevel: 4, size: 1 }
 ]
 
-it.live.each(variants)("a restore keeps the IDs of pending items, and reuses none: %j", (variant) =>
-  Effect.gen(function*() {
-    const [ports, root] = yield* Effect.all([freePorts(variant.size), temporaryDirectory])
-    const members = ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
-    const [directory, file] = [join(root, "first"), join(root, "backup")]
-    const original = nodeOf(directory, {}, variant)
-    const [first, , pending, atLeast] = yield* Effect.provide(
-      Effect.all([add("first"), deliver, add("pending"), Raft.Raft.use((raft) => raft.snapshot)]),
-      original
-    )
-    assert.strictEqual(first, 1)
-    yield* Backup.make({ directory, file, atLeast })
-    const [lost, seen] = yield* Effect.provide(Effect.all([add("lost"), deliver]), original)
-    assert.deepStrictEqual(seen, { pending, lost })
-    assert.strictEqual(lost, pending + 1)
+it.live.each(variants)(
+  "a restore keeps the IDs of pending items, and reuses none: %j",
+  (variant) =>
+    Effect.gen(function*() {
+      const [ports, root] = yield* Effect.all([freePorts(variant.size), temporaryDirectory])
+      const members = ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
+      const [directory, file] = [join(root, "first"), join(root, "backup")]
+      const original = nodeOf(directory, {}, variant)
+      const [first, , pending, atLeast] = yield* Effect.provide(
+        Effect.all([add("first"), deliver, add("pending"), Raft.Raft.use((raft) => raft.snapshot)]),
+        original
+      )
+      assert.strictEqual(first, 1)
+      yield* Backup.make({ directory, file, atLeast })
+      const [lost, seen] = yield* Effect.provide(Effect.all([add("lost"), deliver]), original)
+      assert.deepStrictEqual(seen, { pending, lost })
+      assert.strictEqual(lost, pending + 1)
 
-    let highest = lost
-    for (const restoration of [1, 2]) {
-      const backup = yield* Backup.open(file)
-      const nodes = yield* Effect.forEach(members, Effect.fn(function*({ address, id }) {
-        const target = join(root, `${restoration}-${id}`)
-        const plan = yield* Restoration.plan(backup.description, { name: "restored", members, restoration }, id)
-        yield* Restoration.inDirectory(backup, plan, target)
-        const env = { RAFT_ID: id, RAFT_CLUSTER: "restored", RAFT_TCP_LISTEN: address, RAFT_TCP_SECRET: "s".repeat(32) }
-        return nodeOf(target, env, variant)
-      }))
-      const run = <A, E>(program: Effect.Effect<A, E, Layer.Success<typeof original>>) =>
-        Effect.scoped(Effect.flatMap(
-          Effect.forEach(nodes, (node) => Layer.build(Layer.fresh(node)), { concurrency: "unbounded" }),
-          (contexts) => Effect.forEach(contexts, (context) => Effect.provideContext(program, context))
-        ))
-      const ids = yield* run(add("new"))
-      const [id = 0] = ids
-      assert.isAbove(id, highest)
-      assert.deepStrictEqual(ids, members.map((_, at) => id + at))
-      // The restart replays the restored cluster's log.
-      const [delivered] = yield* run(deliver)
-      highest = Math.max(...ids)
-      assert.deepStrictEqual(delivered, { pending, new: highest })
-    }
-  }))
+      let highest = lost
+      for (const restoration of [1, 2]) {
+        const backup = yield* Backup.open(file)
+        const nodes = yield* Effect.forEach(
+          members,
+          Effect.fn(function*({ address, id }) {
+            const target = join(root, `${restoration}-${id}`)
+            const plan = yield* Restoration.plan(backup.description, { name: "restored", members, restoration }, id)
+            yield* Restoration.inDirectory(backup, plan, target)
+            const env = {
+              RAFT_ID: id,
+              RAFT_CLUSTER: "restored",
+              RAFT_TCP_LISTEN: address,
+              RAFT_TCP_SECRET: "s".repeat(32)
+            }
+            return nodeOf(target, env, variant)
+          })
+        )
+        const run = <A, E>(program: Effect.Effect<A, E, Layer.Success<typeof original>>) =>
+          Effect.scoped(Effect.flatMap(
+            Effect.forEach(nodes, (node) => Layer.build(Layer.fresh(node)), { concurrency: "unbounded" }),
+            (contexts) => Effect.forEach(contexts, (context) => Effect.provideContext(program, context))
+          ))
+        const ids = yield* run(add("new"))
+        const [id = 0] = ids
+        assert.isAbove(id, highest)
+        assert.deepStrictEqual(ids, members.map((_, at) => id + at))
+        // The restart replays the restored cluster's log.
+        const [delivered] = yield* run(deliver)
+        highest = Math.max(...ids)
+        assert.deepStrictEqual(delivered, { pending, new: highest })
+      }
+    })
+)

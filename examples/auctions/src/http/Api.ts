@@ -11,7 +11,7 @@ const Created = <Id extends Schema.Top>(id: Id) => Schema.Struct({ id }).pipe(Ht
 
 /** A server-sent event. A browser that reconnects sends the last `id` back, as `Last-Event-ID`. */
 const FeedItem = Schema.Struct({
-  id: Schema.FiniteFromString,
+  id: Schema.String,
   event: Schema.Literal("message"),
   data: Schema.fromJsonString(Schema.toCodecJson(Model.AuctionEvent))
 })
@@ -67,7 +67,7 @@ export class Api extends HttpApi.make("api").add(
     }),
     HttpApiEndpoint.get("totals", "/totals", { success: Model.Totals, error: RaftError.all }),
     HttpApiEndpoint.get("feed", "/events", {
-      headers: { "last-event-id": Schema.optionalKey(Schema.Natural) },
+      headers: { "last-event-id": Schema.optionalKey(Schema.String) },
       success: HttpApiSchema.StreamSse({ events: FeedItem, keepAlive: "15 seconds" })
     })
   ).middleware(Validation)

@@ -5,6 +5,7 @@ import { HttpBody, HttpEffect, HttpRouter, HttpServerResponse } from "effect/htt
 import { HttpApiBuilder, HttpApiMiddleware } from "effect/http-api"
 import { hash } from "node:crypto"
 import { join } from "node:path"
+import { keyOf } from "../Model.ts"
 import { Auctions } from "../service/Auctions.ts"
 import { Api, BadRequest, type KeyHeader, Validation } from "./Api.ts"
 import { Stopping } from "./Server.ts"
@@ -25,6 +26,13 @@ const eventsAfter = (start: number) =>
       Stream.runCollect,
       Effect.map((events) => [events, Option.map(Array.last(events), (last) => last.id)] as const)
     ))
+
+/** Starts again with the oldest event if the browser's last one is gone, as after a restore from backup. */
+const eventsAfterKey = Effect.fn(function*(key = "") {
+  const id = Number(/^\d{1,15}(?=-)/.exec(key)?.[0] ?? 0)
+  const events = id === 0 ? null : yield* Auctions.use((auctions) => auctions.EventsAfter({ id: id - 1 }))
+  return eventsAfter(events !== null && keyOf(events[0]) === key ? id : 0)
+})
 
 /** Node sends the headers with the first bytes of the body, so an idle feed starts with a comment. */
 const openAtOnce = HttpEffect.appendPreResponseHandler((_, response) => {
@@ -59,8 +67,8 @@ const endpoints = HttpApiBuilder.group(
       .handle("bids", ({ params, query }) => auctions.Bids({ ...query, listing: params.id }))
       .handle("totals", () => auctions.Totals())
       .handle("feed", ({ headers }) =>
-        eventsAfter(headers["last-event-id"] ?? 0).pipe(
-          Stream.map((data) => ({ id: data.id, event: "message" as const, data })),
+        Stream.unwrap(eventsAfterKey(headers["last-event-id"])).pipe(
+          Stream.map((data) => ({ id: keyOf(data), event: "message" as const, data })),
           Stream.provideService(Auctions, auctions),
           // If this node stops or loses its cluster, the response ends, and the browser reconnects.
           Stream.catch(() => Stream.empty),
