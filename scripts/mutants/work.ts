@@ -13,6 +13,22 @@ export const work: ReadonlyArray<Row> = [
     test: "packages/raft/test/internal/capabilities/idFloor.test.ts"
   },
   {
+    name: "retried-dead-letter-overtakes-a-run",
+    file: "raft/queue.ts",
+    find: "headId < id || isClaimed(head)",
+    replace: "headId < id",
+    removes: "runs one item of an outbox's group at a time",
+    test: "packages/raft/test/Outbox/Outbox.rows.test.ts"
+  },
+  {
+    name: "handler-stores-an-older-queue",
+    file: "raft/guard.ts",
+    find: "returned.lastId >= given.lastId",
+    replace: "true",
+    removes: "refuses a queue that would reuse IDs",
+    test: "packages/raft/test/Outbox/Outbox.rows.test.ts"
+  },
+  {
     name: "suspects-run-together",
     file: "raft/isolation.ts",
     find: "this.turn === undefined || this.turn.until <= Monotonic.nowOf(this.clock)",

@@ -30,7 +30,9 @@ export const of = (id: string, state: SchemaAST.AST): Guards => {
         "Schema.Struct({ mails: Mails }). A stored state takes a new field from the initial state"
     )
   }
-  if (state._tag !== "Objects") return refuse("a state with a queue is not a Schema.Struct", [state])
+  if (state._tag !== "Objects" || guardOf(state) !== undefined) {
+    return refuse("its queue is not a field of a Schema.Struct", [state])
+  }
   refuse("the state has a record of queues", state.indexSignatures.map(({ type }) => type))
   return state.propertySignatures.flatMap(({ name, type }): Guards => {
     const [field, guard] = [String(name), guardOf(type)]
