@@ -225,7 +225,7 @@ groups:
           severity: warning
         annotations:
           summary: "Every run of the {{ $labels.kind }} {{ $labels.name }} has failed for 15 minutes"
-          description: The log of its process has the cause. An outbox delivers nothing until its first item succeeds.
+          description: The log of its process has the cause. `Outbox.make` waits until its first item succeeds.
 
       - alert: RaftWorkHasFailed
         # Failures are kept, so this compares their number with that of an hour ago.

@@ -1,4 +1,4 @@
-/** `effect-raft work`, `retry` and `delete`: the commands for the work of `SqlQueue`, cron and the stores. */
+/** `effect-raft work`, `retry` and `delete`: the commands for the work of outboxes, `SqlQueue`, cron and the stores. */
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -49,7 +49,8 @@ const absent = (sentence: string, warnings: ReadonlyArray<string>) =>
     ? nothingChanged(escaped(sentence))
     : new Failure({ code: 1, sentence: escaped(`${sentence}, in the sources that could be reached`) })
 
-const about = "Covers SqlQueue, ReplicatedCron and @effect-raft/stores (entities, workflows, cron jobs and queues)."
+const about =
+  "Covers the queues of Outbox, SqlQueue, ReplicatedCron and @effect-raft/stores (entities, workflows, cron jobs and queues)."
 
 export const command = Command.make(
   "work",
@@ -113,7 +114,8 @@ export const retry = Command.make(
   ),
   Command.withExamples([
     { command: "effect-raft retry Order 4f9c4375fb51", description: "Retry after fixing the cause" },
-    { command: "effect-raft retry report 2026-03-01T04:00:00.000Z", description: "Run a cron job's occurrence again" }
+    { command: "effect-raft retry report 2026-03-01T04:00:00.000Z", description: "Run a cron job's occurrence again" },
+    { command: "effect-raft retry app/Orders.mails 17", description: "Send an outbox's dead letter again" }
   ])
 )
 
@@ -121,7 +123,9 @@ export const remove = Command.make(
   "delete",
   {
     name: Argument.String("name").pipe(Argument.withDescription("Name of the work, as listed by `effect-raft work`")),
-    id: Argument.String("id").pipe(Argument.withDescription("ID of the job, workflow execution or entity")),
+    id: Argument.String("id").pipe(
+      Argument.withDescription("ID of the job, dead letter, workflow execution or entity")
+    ),
     json: Output.flag,
     ...Connect.flags
   },
@@ -145,8 +149,9 @@ export const remove = Command.make(
 ).pipe(
   Command.withShortDescription("Delete a job or a workflow"),
   Command.withDescription(
-    "Deletes a job of SqlQueue, or a job, a workflow or an entity's requests in @effect-raft/stores, with its payload "
-      + `and results. Running work is refused. This cannot be undone. ${HelpText.exitCodes}`
+    "Deletes a dead letter of Outbox, a job of SqlQueue, or a job, a workflow or an entity's requests in "
+      + "@effect-raft/stores, with its payload and results. "
+      + `Running work is refused. This cannot be undone. ${HelpText.exitCodes}`
   ),
   Command.withExamples([{ command: "effect-raft delete mail welcome-17", description: "Delete a failed job" }])
 )

@@ -1,4 +1,4 @@
-/** What the commands need from each place that keeps background work: the stores, `SqlQueue` and cron. */
+/** What the commands need from each place that keeps background work: the stores, `SqlQueue`, cron and outboxes. */
 import type * as Overview from "@effect-raft/stores/Overview"
 import type { RaftStatus } from "effect-raft/Raft"
 import * as Data from "effect/Data"
@@ -9,13 +9,14 @@ import type { Cluster } from "../connection/connect.ts"
 import * as DataMembers from "../console/dataMembers.ts"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
 
-interface InTable {
+interface Origin {
+  readonly kind: Overview.Work["kind"] | "outbox"
   /** The table of a `SqlQueue`. */
   readonly table?: string
 }
 
-export interface Work extends Omit<Overview.Work, "done">, InTable {
-  /** Absent for a job of `ReplicatedCron`, which does not count its successes. */
+export interface Work extends Omit<Overview.Work, "done" | "kind">, Origin {
+  /** Absent for an outbox and a job of `ReplicatedCron`, which do not count their successes. */
   readonly done?: number
   /** For a `SqlQueue`: how long its oldest waiting job has been due. */
   readonly oldestWaitingMillis?: number
@@ -23,7 +24,7 @@ export interface Work extends Omit<Overview.Work, "done">, InTable {
   readonly lastSuccess?: number | null
 }
 
-export interface FailedWork extends Overview.Failure, InTable {}
+export interface FailedWork extends Omit<Overview.Failure, "kind">, Origin {}
 
 export interface Listing {
   readonly work: ReadonlyArray<Work>

@@ -34,7 +34,10 @@ export interface Options extends Omit<Metrics.Options, "status" | "watch"> {
   readonly events: EventHistory
   readonly history: LeaderHistory
   readonly queryTime: { readonly onIteration: (after: State) => void }
-  readonly hosted: { readonly machine: StateMachine["Service"] }
+  readonly hosted: {
+    readonly machine: StateMachine["Service"]
+    readonly typed?: Pick<Status.Status, "outboxes"> | undefined
+  }
   readonly contacts: Contacts
   readonly manager: MembershipManager | undefined
 }
@@ -59,11 +62,13 @@ const storageReport = Effect.fnUntraced(function*({ clock, current, hosted }: Op
 export const make = Effect.fnUntraced(function*(options: Options) {
   const { activity, alarms, applier, current, events, history, handshake, queryTime, spans } = options
   const report = yield* storageReport(options)
+  const { outboxes = [] } = options.hosted.typed ?? {}
   let stopped: Fatal | undefined
   const statusNow = (): Status.Status => ({
     ...Status.of(current.state, applier.applied, stopped, alarms.all),
     events: events.newest,
     ...(applier.parts && { parts: applier.parts.status(applier.applied) }),
+    ...(outboxes.length > 0 && { outboxes }),
     ...report()
   })
   const published = yield* SubscriptionRef.make(statusNow())

@@ -27,13 +27,15 @@ export const overview = query({
     /** How many dead letters to list, oldest first. */
     limit: Schema.Int,
     /** Lists only those with a higher ID. */
-    after: Schema.optionalKey(Schema.Int)
+    after: Schema.optionalKey(Schema.Int),
+    /** Lists the newest first. */
+    isBackwards: Schema.optionalKey(Schema.Boolean)
   },
   success: Schema.Struct({
     waiting: Schema.Int,
     running: Schema.Int,
     dead: Schema.Int,
-    /** How long the oldest item that needs only a slot has been due; 0 if none is due. */
+    /** An upper bound of how long the oldest item that needs only a slot has been due; 0 if none is due. */
     oldestWaiting: Schema.Finite,
     deadLetters: Schema.Array(Schema.Struct({
       id: Schema.Int,
@@ -53,11 +55,16 @@ export const change = command({
   success: Schema.Literals(["Done", "NotFound", "NotDead"])
 })
 
-const overviewOf = (queue: Stored, { after = 0, limit }: typeof overview.payload.Type, now: number): Overview => {
+const overviewOf = (
+  queue: Stored,
+  { after = 0, isBackwards = false, limit }: typeof overview.payload.Type,
+  now: number
+): Overview => {
   const [running, dead] = [countOf(queue, "claimed"), countOf(queue, "dead")]
   const page = limit < 1 ? [] : Table.page(queue.rows, "byStatus", {
     prefix: ["dead"],
     from: ["dead", 0, after + 1],
+    isBackwards,
     limit: Math.min(limit, maxLimit)
   }).entries
   return {

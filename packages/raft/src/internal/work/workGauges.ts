@@ -5,7 +5,7 @@ import { Raft } from "../../Raft.ts"
 import * as MetricSeries from "../../shared/MetricSeries.ts"
 import * as Polling from "../../shared/Polling.ts"
 
-/** What a store reports about one queue, cron job, workflow or entity type. Times are in milliseconds. */
+/** What a store reports about one queue, outbox, cron job, workflow or entity type. Times are in milliseconds. */
 export interface WorkSample {
   readonly kind: string
   readonly name: string
@@ -24,7 +24,8 @@ export interface WorkSample {
 export const collectInterval = 30_000
 
 const descriptions = {
-  work: "Number of requests, workflows, cron job runs and queue elements that are waiting, running, failed or done",
+  work:
+    "Number of requests, workflows, cron job runs and items of queues and outboxes that are waiting, running, failed or done",
   work_oldest_waiting_seconds: "Time for which a queue's oldest waiting job has been due; 0 if no job is due",
   work_last_success_timestamp_seconds: "Unix time at which a run of a cron job last succeeded"
 }

@@ -57,6 +57,8 @@ export interface Status extends ProcessInfo {
   readonly events: ReadonlyArray<HistoryEvent>
   /** The backlog and the statistics of each part, such as a SQL database. Absent on a node without parts. */
   readonly parts?: ReadonlyArray<PartStatus>
+  /** The service and the field of each `Outbox.schema` that this node hosts. Absent if there is none. */
+  readonly outboxes?: ReadonlyArray<{ readonly service: string; readonly field: string }>
 }
 
 /** Lists the members and their roles, including members that are being removed. */

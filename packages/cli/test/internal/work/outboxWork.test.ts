@@ -1,0 +1,86 @@
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Metric, Redacted, Schedule, Schema } from "effect"
+import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
+import * as WorkCluster from "./WorkCluster.ts"
+
+const Mails = Outbox.schema(Schema.Struct({ to: Schema.String, key: Schema.Redacted(Schema.String) }))
+
+class Orders extends Replicated.Service<Orders>()("app/Orders", {
+  state: Schema.Struct({ mails: Mails }),
+  commands: { Place: Replicated.command({ payload: { to: Schema.String } }) },
+  queries: {}
+}) {
+  static readonly layer = Orders.toLayer(
+    { mails: Outbox.empty(Mails) },
+    {
+      Place: ({ mails }, { to }) => [
+        { mails: Outbox.add(mails, { to, key: Redacted.make("hunter2") }, { group: to }) },
+        undefined
+      ]
+    }
+  )
+}
+
+const name = "app/Orders.mails"
+
+/** Remote clients may use nothing. */
+const node = (options: Raft.Options) => Replicated.node([Orders.layer, Locks.layer], { ...options, allows: [] })
+
+const place = (...receivers: ReadonlyArray<string>) =>
+  Orders.use((orders) => Effect.forEach(receivers, (to) => orders.Place({ to })))
+
+const gauge = (id: string, state?: string) =>
+  Effect.map(Metric.snapshot, (all) => {
+    const found = all.find(({ attributes: labels = {}, id: each }) =>
+      each === `effect_raft_${id}` && labels.node === "n2" && labels.name === name && labels.state === state
+    )
+    return found?.type === "Gauge" ? Number(found.state.value) : Number.NaN
+  })
+
+it.effect("an operator lists, retries and deletes dead letters, whatever the nodes allow", () => {
+  const sent: Array<string> = []
+  let isDown = true
+  const mailer = Outbox.layer({
+    service: Orders,
+    queue: "mails",
+    retry: Schedule.recurs(0),
+    execute: ({ to }) => isDown ? Effect.die("no \u001b[2Jroute") : Effect.sync(() => sent.push(to))
+  })
+  return WorkCluster.run(Effect.gen(function*() {
+    const { cli, n1 } = yield* WorkCluster.make((options) => Layer.provideMerge(mailer, node(options)))
+    yield* Effect.provide(place("ann@example.com", "bob@example.com"), n1.services)
+    yield* Effect.sleep("31 seconds")
+    assert.strictEqual(yield* gauge("work", "failed"), 2)
+    const { code, out } = yield* cli("work")
+    assert.strictEqual(code, 0)
+    assert.include(out, `${name}  2  Error: no \\u001b[2Jroute`)
+    const listed = (yield* cli("work", "--json")).out
+    assert.notMatch(out + listed, /hunter2|example\.com/)
+    assert.deepStrictEqual(JSON.parse(listed).work, [
+      { kind: "outbox", name, waiting: 0, running: 0, failed: 2 }
+    ])
+
+    isDown = false
+    for (const id of ["3", "0x1", "1.0"]) assert.strictEqual((yield* cli("retry", name, id)).code, 2)
+    assert.strictEqual((yield* cli("retry", name, "1")).code, 0)
+    assert.strictEqual((yield* cli("delete", name, "2")).code, 0)
+    assert.strictEqual((yield* cli("retry", name, "2")).code, 2)
+    yield* Effect.sleep("31 seconds")
+    assert.deepStrictEqual([sent, yield* gauge("work", "failed")], [["ann@example.com"], 0])
+  }))
+})
+
+it.effect("an item ages from its arrival without a worker, cannot be deleted, and is listed without a quorum", () =>
+  WorkCluster.run(Effect.gen(function*() {
+    const { cli, n1, n2 } = yield* WorkCluster.make(node)
+    yield* Effect.sleep("5 minutes")
+    yield* Effect.provide(place("ann"), n1.services)
+    yield* Effect.sleep("100 seconds")
+    assert.closeTo(yield* gauge("work_oldest_waiting_seconds"), 75, 16)
+    const { code, err } = yield* cli("delete", name, "1")
+    assert.strictEqual(code, 2)
+    assert.include(err, "is not a dead letter")
+    yield* Effect.all([n1.stop, n2.stop])
+    const [work] = JSON.parse((yield* cli("work", "--json")).out).work
+    assert.strictEqual(work.waiting, 1)
+  })))
