@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { type RunningSubject, timeout } from "./Bursts.ts"
 import * as Cluster from "./Cluster.ts"
-import type { Offer, Start } from "./nodes/jobWorkload.ts"
+import { kindOf, type Offer, type Start } from "./nodes/jobWorkload.ts"
 import type { Load } from "./nodes/Load.ts"
 
 /** How often the processes are asked for their progress, in milliseconds. */
@@ -29,7 +29,7 @@ export const loadOf = (
   const quantile = (fraction: number) => latencies[Math.ceil(fraction * latencies.length) - 1] ?? Number.NaN
   // A backlog is timed without its transaction. Its first job may start before the producer learns of the commit.
   const origins = offers.map(([job, calledAt, committedAt]) =>
-    work === "backlog" ? Math.min(committedAt, startOf.get(job)!) : calledAt
+    kindOf(work) === "backlog" ? Math.min(committedAt, startOf.get(job)!) : calledAt
   )
   const first = origins.reduce((least, at) => Math.min(least, at))
   const last = starts.reduce((most, [, at]) => Math.max(most, at), first)
@@ -45,7 +45,7 @@ const poll = async (step: () => Promise<boolean>): Promise<void> => {
 
 /** Waits for `count` starts. Only a latency workload includes the rest of a worker's polling interval. */
 const collect = async (cluster: Cluster.Cluster, work: string, count: number): Promise<ReadonlyArray<Start>> => {
-  const line = work === "stream" || work === "backlog" ? "wake" : "starts"
+  const line = work.endsWith("-to-start") ? "starts" : work.replace(kindOf(work), "wake")
   let starts: ReadonlyArray<Start> = []
   await poll(async () => {
     const responses = await Promise.all(Cluster.ids.map((id) => cluster.request(id, line)))

@@ -12,6 +12,7 @@ import { growth } from "./tables/growth.ts"
 import { http } from "./tables/http.ts"
 import { jobs } from "./tables/jobs.ts"
 import { memory } from "./tables/memory.ts"
+import { outboxSize } from "./tables/outboxSize.ts"
 import { rareWrite } from "./tables/rareWrite.ts"
 import { reads } from "./tables/reads.ts"
 import { recovery } from "./tables/recovery.ts"
@@ -49,7 +50,18 @@ const forUsers = [
 ]
 
 /** The tables that locate a cost inside the library. */
-const forContributors = [engine, forwarding, dates, remoteCpu, http, bundleSize, growth, restart, tableRestart]
+const forContributors = [
+  engine,
+  forwarding,
+  dates,
+  remoteCpu,
+  http,
+  bundleSize,
+  growth,
+  outboxSize,
+  restart,
+  tableRestart
+]
 
 export const tables: ReadonlyArray<Table> = [...forUsers, ...forContributors]
 

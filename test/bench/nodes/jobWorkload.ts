@@ -20,6 +20,22 @@ export interface Queue<E> {
   readonly completed: Effect.Effect<number, E>
 }
 
+/** A subject's queues. `grouped` runs one job of a group at a time. */
+export interface Queues<E> {
+  readonly plain: Queue<E>
+  readonly grouped: Queue<E>
+}
+
+export const groups = 1000
+
+export const groupOf = (job: number): string => `group-${job % groups}`
+
+/** A workload with this prefix uses the `grouped` queue. */
+export const groupedPrefix = "grouped-"
+
+/** A workload's name without the prefix. */
+export const kindOf = (work: string): string => work.replace(groupedPrefix, "")
+
 /** The pause after each job of the latency workloads, in milliseconds. It lets the workers become idle. */
 export const pause = 20
 
@@ -29,9 +45,9 @@ export const backlogPerMillisecond = 4
 /** Microseconds on the monotonic clock, which all processes of a Linux machine share. */
 const now = (): number => Number(process.hrtime.bigint() / 1000n)
 
-const makeOffers = <E>(queue: Queue<E>) => {
+const makeOffers = <E>() => {
   let next = 0
-  return Effect.fnUntraced(function*(work: string, callers: number, milliseconds: number) {
+  return Effect.fnUntraced(function*(queue: Queue<E>, work: string, callers: number, milliseconds: number) {
     const [offers, start]: [Array<Offer>, number] = [[], now()]
     if (work === "backlog") {
       const jobs = Array.from({ length: backlogPerMillisecond * milliseconds }, () => next++)
@@ -57,14 +73,15 @@ export const make = () => {
   const starts: Array<Start> = []
   const handle = (job: number): void => void starts.push([job, now()])
 
-  const serve = Effect.fnUntraced(function*<E>(queue: Queue<E>, isProducer: boolean) {
-    const offer = makeOffers(queue)
+  const serve = Effect.fnUntraced(function*<E>({ grouped, plain }: Queues<E>, isProducer: boolean) {
+    const offer = makeOffers<E>()
     const respond = Effect.fnUntraced(function*(line: string) {
       const [work = "", callers, milliseconds, profile] = line.split(" ")
-      if (work === "completed") return { operations: yield* queue.completed }
-      if (work === "wake") yield* queue.wake
-      if (work === "wake" || work === "starts") return { operations: starts.splice(0) }
-      const run = offer(work, Number(callers), Number(milliseconds))
+      const [kind, queue] = [kindOf(work), work.startsWith(groupedPrefix) ? grouped : plain]
+      if (kind === "completed") return { operations: (yield* plain.completed) + (yield* grouped.completed) }
+      if (kind === "wake") yield* queue.wake
+      if (kind === "wake" || kind === "starts") return { operations: starts.splice(0) }
+      const run = offer(queue, kind, Number(callers), Number(milliseconds))
       const [operations, hottest] = profile === undefined ? [yield* run, undefined] : yield* Profile.during(run)
       return { operations, hottest }
     })

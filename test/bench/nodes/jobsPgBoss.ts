@@ -19,21 +19,30 @@ boss.on("error", (error) => {
   process.exit(1)
 })
 await boss.start()
-await boss.createQueue("work", { notify })
 
-const options = { batchSize: Number(batchSize), burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 }
-// Each worker has its own call, because `notifyWorker` needs its ID.
-const workers = await Promise.all(Array.from(
-  { length: Number(workerCount) },
-  () => boss.work<{ job: number }>("work", options, async (jobs) => jobs.forEach(({ data }) => handle(data.job)))
-))
+const start = async (name: string, isGrouped: boolean): Promise<JobWorkload.Queue<never>> => {
+  await boss.createQueue(name, { notify })
+  const options = {
+    batchSize: Number(batchSize),
+    burstWhenBatchFull: true,
+    pollingIntervalSeconds: 0.5,
+    ...isGrouped && { groupConcurrency: 1 }
+  }
+  // Each worker has its own call, because `notifyWorker` needs its ID.
+  const workers = await Promise.all(Array.from(
+    { length: Number(workerCount) },
+    () => boss.work<{ job: number }>(name, options, async (jobs) => jobs.forEach(({ data }) => handle(data.job)))
+  ))
+  const optionsOf = (job: number) => isGrouped ? { group: { id: JobWorkload.groupOf(job) } } : {}
+  const completed = "SELECT count(*) FROM pgboss.job WHERE name = $1 AND state = 'completed'"
+  return {
+    offer: (job) => Effect.promise(() => boss.send(name, { job }, optionsOf(job))),
+    offerAll: (jobs) =>
+      Effect.promise(() => boss.insert(name, jobs.map((job) => ({ data: { job }, ...optionsOf(job) })))),
+    wake: Effect.sync(() => workers.forEach((worker) => boss.notifyWorker(worker))),
+    completed: Effect.promise(async () => Number((await boss.getDb().executeSql(completed, [name])).rows[0].count))
+  }
+}
 
-const completed = "SELECT count(*) FROM pgboss.job WHERE name = 'work' AND state = 'completed'"
-
-await Effect.runPromise(serve({
-  offer: (job) => Effect.promise(() => boss.send("work", { job })),
-  offerAll: (jobs) => Effect.promise(() => boss.insert("work", jobs.map((job) => ({ data: { job } })))),
-  wake: Effect.sync(() => workers.forEach((worker) => boss.notifyWorker(worker))),
-  completed: Effect.promise(async () => Number((await boss.getDb().executeSql(completed)).rows[0].count))
-}, id === "1"))
+await Effect.runPromise(serve({ plain: await start("work", false), grouped: await start("grouped", true) }, id === "1"))
 process.exit()

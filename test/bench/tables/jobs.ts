@@ -1,9 +1,9 @@
-/** `SqlQueue` with `QueueWorker` on three nodes, with and without idle queues, compared with pg-boss. */
+/** `SqlQueue` with `QueueWorker` and an outbox on three nodes, with and without idle queues, compared with pg-boss. */
 import { join } from "node:path"
 import { manifestOf } from "../../../scripts/packaging/packages.ts"
 import * as Bursts from "../Bursts.ts"
 import * as JobBursts from "../JobBursts.ts"
-import { backlogPerMillisecond, pause } from "../nodes/jobWorkload.ts"
+import { backlogPerMillisecond, groupedPrefix, groups, kindOf, pause } from "../nodes/jobWorkload.ts"
 import * as Postgres from "../Postgres.ts"
 import * as Program from "../Program.ts"
 import { ours } from "../Statistics.ts"
@@ -14,26 +14,35 @@ const figuresOf = ({ callers, cpuTime, p50, p99, perSecond, work }: Bursts.Total
     const what = work.replaceAll("-", " ")
     return [{ what, unit: "median ms", value: p50 / 1000 }, { what, unit: "p99 ms", value: p99 / 1000 }]
   }
-  const what = work === "backlog" ? "jobs of a backlog" : `jobs from ${Bursts.counted(callers, "caller")}`
+  const jobs = work.startsWith(groupedPrefix) ? "grouped jobs" : "jobs"
+  const what = kindOf(work) === "backlog" ? `${jobs} of a backlog` : `${jobs} from ${Bursts.counted(callers, "caller")}`
   return [{ what, unit: "per second", value: perSecond }, { what, unit: "CPU µs", value: cpuTime }]
 }
 
-const plan = ({ isQuick }: Options): Bursts.Plan => ({
-  warmUps: [
+/** `--jobs grouped` measures only those. */
+const selected = <S extends Bursts.Stage>({ flags }: Pick<Options, "flags">, stages: ReadonlyArray<S>) =>
+  stages.filter(({ work }) => flags["jobs"] !== "grouped" || work.startsWith(groupedPrefix))
+
+const plan = ({ flags, isQuick }: Options): Bursts.Plan => ({
+  warmUps: selected({ flags }, [
+    { work: `${groupedPrefix}stream`, callers: 64, seconds: isQuick ? 2 : 10 },
+    { work: `${groupedPrefix}backlog`, callers: 1, seconds: isQuick ? 1 : 3 },
     { work: "stream", callers: 64, seconds: isQuick ? 1 : 10 },
     { work: "stream", callers: 1, seconds: isQuick ? 0.5 : 5 }
-  ],
-  stages: [
+  ]),
+  stages: selected({ flags }, [
     ...[1, 16, 64].map((callers) => ({ work: "stream", callers })),
-    ...["backlog", "commit-to-start", "offer-to-start"].map((work) => ({ work, callers: 1 }))
-  ],
+    ...["backlog", "commit-to-start", "offer-to-start"].map((work) => ({ work, callers: 1 })),
+    { work: `${groupedPrefix}stream`, callers: 64 },
+    { work: `${groupedPrefix}backlog`, callers: 1 }
+  ]),
   bursts: isQuick ? 2 : 6,
   length: isQuick ? 500 : 1000,
   figures: (totals) => totals.flatMap(figuresOf)
 })
 
 /** Each process holds at most `batch` times `workers` jobs at a time, in every subject. */
-const flags = { batch: "100", workers: "1" }
+const flags = { batch: "100", workers: "1", jobs: "all" }
 
 const sqlQueue = (name: string, idleQueues: number, settings: string): Subject => ({
   name,
@@ -76,7 +85,14 @@ const conditions = (options: Options): string => {
     + `${
       warmUps.reduce((sum, { seconds = 0 }) => sum + seconds, 0)
     } s. CPU time is per job, includes its offer, and is `
-    + "summed over all of a subject's processes. Every job is checked to have started once, and to be stored as completed."
+    + "summed over all of a subject's processes. Every job is checked to have started once, and to be stored as completed. "
+    + `Grouped jobs belong to ${
+      groups.toLocaleString("en-US")
+    } groups, each of which runs one job at a time. effect-raft adds them `
+    + `to an outbox in a command, and runs them in order with a \`concurrency\` of ${
+      3 * Number(batch) * Number(workers)
+    } for the cluster. `
+    + "pg-boss has a `groupConcurrency` of 1, which does not promise an order."
 }
 
 export const jobs: Table = {
@@ -87,7 +103,11 @@ export const jobs: Table = {
   flags,
   plan,
   contestants: [
-    sqlQueue(ours, 0, "`SqlQueue` and `QueueWorker` on `RaftNode`, all other settings at their defaults"),
+    sqlQueue(
+      ours,
+      0,
+      "`SqlQueue` and `QueueWorker`, or `Outbox.layer` for grouped jobs, on `RaftNode`, all other settings at their defaults"
+    ),
     sqlQueue(`${ours} with 50 idle queues`, 50, "each process also has a `QueueWorker` for each of 50 empty queues"),
     pgBoss(
       "pg-boss with NOTIFY",
