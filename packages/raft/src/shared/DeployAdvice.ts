@@ -28,28 +28,55 @@ export const listOf = (items: ReadonlyArray<string>): string =>
 /** Turns a remedy into the end of a longer sentence. */
 export const asClause = (sentence: string): string => sentence.charAt(0).toLowerCase() + sentence.slice(1)
 
+/** The field of the queue, if the tag is that of the command which runs its `onOutcome`. */
+const queueOf = (tag: string): string | undefined => /^(.+)\.exchange\d+$/.exec(tag)?.[1]
+
+/** How the application declares a version of a command, or of a queue's `onOutcome`. */
+const termsOf = (tag: string) => {
+  const queue = queueOf(tag)
+  return queue === undefined
+    ? { key: tag, owner: tag, option: "previous", schemas: "payload", conversion: convertPayload }
+    : {
+      key: queue,
+      owner: `the \`Outbox.schema\` of ${queue}`,
+      option: "previousOutcome",
+      schemas: "success, error",
+      conversion: convertResults
+    }
+}
+
 /** The fields that an entry of `previous` needs beside its handler. */
-const fieldsOf = ({ deployed, hasNewPayload, next }: Replacement): ReadonlyArray<string> => [
+const fieldsOf = ({ deployed, hasNewPayload, next, tag }: Replacement): ReadonlyArray<string> => [
   ...deployed === next - 1 ? [] : [`version: ${deployed}`],
-  ...hasNewPayload === true ? ["payload"] : []
+  ...hasNewPayload === true ? [termsOf(tag).schemas] : []
 ]
 
 const convertPayload = "`payload` is the deployed schema, converted to the new one with `Schema.decodeTo`"
 
-const asPrevious = (commands: ReadonlyArray<Replacement>): string => {
-  const entries = commands.map((command) => {
-    const fields = fieldsOf(command)
-    return `${command.tag}: ${fields.length === 0 ? "handler" : `{ ${fields.join(", ")}, handler }`}`
-  })
-  const handlers = commands.length === 1 ? "handler" : "handlers"
-  const payloads = commands.some(({ hasNewPayload }) => hasNewPayload) ? `, where ${convertPayload}` : ""
-  return `the deployed ${handlers} as \`previous: { ${entries.join(", ")} }\` in the options of \`toLayer\`${payloads}`
-}
+const convertResults =
+  "`success` and `error` are the deployed schemas, converted to the new ones with `Schema.decodeTo`"
+
+const byOption = <A extends Pick<Edit, "tag">>(commands: ReadonlyArray<A>) =>
+  Array.from(Map.groupBy(commands, ({ tag }) => termsOf(tag).option), ([option, own]) => ({ option, own }))
+
+const asPrevious = (commands: ReadonlyArray<Replacement>): string =>
+  byOption(commands).map(({ option, own }) => {
+    const entries = own.map((command) => {
+      const fields = fieldsOf(command)
+      return `${termsOf(command.tag).key}: ${fields.length === 0 ? "handler" : `{ ${fields.join(", ")}, handler }`}`
+    })
+    const handlers = option !== "previous" ? "`onOutcome`" : own.length === 1 ? "handler" : "handlers"
+    const retyped = own.find(({ hasNewPayload }) => hasNewPayload)
+    const payloads = retyped === undefined ? "" : `, where ${termsOf(retyped.tag).conversion}`
+    return `the deployed ${handlers} as \`${option}: { ${
+      entries.join(", ")
+    } }\` in the options of \`toLayer\`${payloads}`
+  }).join(", and ")
 
 /** For commands whose results have changed without a new version. `edits` must not be empty. */
 export const declareEdits = (edits: ReadonlyArray<Edit>): string => {
   const commands = edits.map((edit) => ({ ...edit, next: Math.max(edit.deployed, edit.rolledBack ?? 0) + 1 }))
-  const versions = commands.map(({ next, tag }) => `\`version: ${next}\` on ${tag}`)
+  const versions = commands.map(({ next, tag }) => `\`version: ${next}\` on ${termsOf(tag).owner}`)
   return `Set ${listOf(versions)}, and keep ${asPrevious(commands)}`
 }
 
@@ -60,6 +87,15 @@ export const skipRolledBack = "Skip any version that you have rolled back, and t
 /** For a node, which cannot name the edited commands or their versions. It is short, because alarms are truncated. */
 export const declareAnyEdit = "To edit a command, raise its `version` and keep the old handler, unchanged, as " +
   "`previous`. For `onDue`, use `dueVersion` and `previousDue`"
+
+/** The same for a node that knows which handlers were edited, by their qualified names with any version. */
+export const declareEditOf = (handlers: ReadonlyArray<string>): string => {
+  const queues = handlers.filter((name) => queueOf(name.replace(/@\d+$/, "")) !== undefined)
+  const forQueues = "To edit `onOutcome`, raise the `version` of its `Outbox.schema` and keep the old function, " +
+    "unchanged, as `previousOutcome`"
+  if (queues.length === 0) return declareAnyEdit
+  return queues.length === handlers.length ? forQueues : `${declareAnyEdit}. For \`onOutcome\`, use \`previousOutcome\``
+}
 
 /** For a `due` or `onDue` whose results differ from those of version `deployed`. */
 export const declareDueEdit = (deployed: number): string =>
@@ -76,12 +112,16 @@ export const disableDue = (deployed: number): string =>
 
 /** For entries of `previous` whose results differ from those of the deployed handlers. */
 export const matchPrevious = (commands: ReadonlyArray<Omit<Edit, "rolledBack">>): string => {
-  const tasks = commands.map(({ deployed, tag }) =>
-    `the \`previous\` entry of ${tag} behave as the deployed version ${deployed} does`
-  )
-  const retyped = commands.filter(({ hasNewPayload }) => hasNewPayload).map(({ tag }) => tag)
-  const payloads = `. For ${listOf(retyped)}, pass \`{ payload, handler }\`, where ${convertPayload}`
-  return `Make ${listOf(tasks)}${retyped.length === 0 ? "" : payloads}`
+  const tasks = commands.map(({ deployed, tag }) => {
+    const { key, option } = termsOf(tag)
+    return `the \`${option}\` entry of ${key} behave as the deployed version ${deployed} does`
+  })
+  const payloads = byOption(commands.filter(({ hasNewPayload }) => hasNewPayload)).map(({ own }) => {
+    const { conversion, schemas } = termsOf(own[0]?.tag ?? "")
+    const keys = own.map(({ tag }) => termsOf(tag).key)
+    return `. For ${listOf(keys)}, pass \`{ ${schemas}, handler }\`, where ${conversion}`
+  })
+  return `Make ${listOf(tasks)}${payloads.join("")}`
 }
 
 /** For a `previousDue` whose results differ from those of the deployed functions. */

@@ -6,6 +6,7 @@
  * therefore passes the same check, whether it is single, batched or a watch.
  */
 import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
 import { readRequest } from "../remote/protocol/clientMessages.ts"
 import type { Channel, RequestServer } from "../remote/server/clientServer.ts"
 import { PolicyDefect } from "../remote/server/defectReports.ts"
@@ -13,6 +14,7 @@ import type { ServedParts } from "../remote/server/partCalls.ts"
 import type { ServedService } from "../remote/server/queryHandler.ts"
 import type { Change } from "../service/definition/changeStream.ts"
 import { tagOf } from "../service/definition/commandVersions.ts"
+import { permissionOf } from "../service/definition/fieldOperations.ts"
 
 /** An operation that a remote client requests, as passed to an `Allowed` predicate. */
 export interface Use {
@@ -31,7 +33,9 @@ export interface Use {
  *
  * - `"app/Events.All"` allows one query or command. An allowed query may also be watched.
  * - `"app/Events.changes"` allows the change feed, which includes the payload and reply of every command.
- * - `"app/Events"` allows the whole service.
+ * - `"app/Events"` allows the whole service, apart from the workers of its queues.
+ * - `Outbox.permission(Events, "mails")` allows the worker of a queue, with its lock. A predicate receives that name as
+ *   the `service` and `name` of a command without a payload.
  * - In a node's `allows`, `"effect-raft/Sql"` allows a whole part. A predicate receives it as a command without a
  *   payload.
  */
@@ -42,6 +46,26 @@ type Services = ReadonlyMap<string, ServedService>
 /** The allowlist name of the change feed. It is the service ID if a command or query is already named `changes`. */
 const nameOfChanges = (id: string, { commands, queries }: ServedService): string =>
   commands.has("changes") || queries.has("changes") ? id : `${id}.changes`
+
+/** Maps the name of each queue's lock to the queue's name in an allowlist. */
+const queuesOf = (services: Services): ReadonlyMap<string, string> =>
+  new Map(
+    [...services].flatMap(([id, { described }]) =>
+      Object.values(described.commands).flatMap(({ queue }) =>
+        queue === undefined ? [] : [[`${id}.${queue}`, permissionOf(id, queue)] as const]
+      )
+    )
+  )
+
+/** The use of a part or a queue, which is allowed as a whole. */
+const wholeUse = (name: string): Use => ({ kind: "command", service: name, name, payload: undefined })
+
+/** The queues whose worker may need this use of the locks. `EnableProbes` names no lock, and every holder sends it. */
+const queuesNeeding = ({ name, payload, service }: Use, queues: ReadonlyMap<string, string>): ReadonlyArray<string> => {
+  if (service !== "effect-raft/Locks") return []
+  const lock = Predicate.hasProperty(payload, "name") ? payload.name : undefined
+  return [...queues].flatMap(([own, queue]) => own === lock || name === `${service}.EnableProbes` ? queue : [])
+}
 
 const namesOf = (services: Services): ReadonlyArray<string> =>
   [...services].flatMap(([id, service]) => {
@@ -98,23 +122,26 @@ export const limit = (
 ): (request: string, channel: Channel) => Effect.Effect<string> => {
   const { clients, owner } = wording[via]
   const names = typeof allowed === "function" ? [] : allowed
-  const hint = hintOf([...namesOf(server.services), ...parts.keys()], names, owner)
+  const queues = queuesOf(server.services)
+  const hint = hintOf([...namesOf(server.services), ...parts.keys(), ...queues.values()], names, owner)
   const isAllowed = typeof allowed === "function"
     ? (use: Use) => accepts(allowed, use)
     : ({ name, service }: Pick<Use, "name" | "service">) => names.includes(service) || names.includes(name)
   const check = (use: Use): void => {
-    if (!isAllowed(use)) throw new Error(`${clients} may not use ${use.name}${hint}`)
+    if (isAllowed(use) || queuesNeeding(use, queues).some((queue) => isAllowed(wholeUse(queue)))) return
+    throw new Error(`${clients} may not use ${use.name}${hint}`)
   }
   const isPartAllowed = (id: string): boolean => {
     try {
-      return isAllowed({ kind: "command", service: id, name: id, payload: undefined })
+      return isAllowed(wholeUse(id))
     } catch {
       return false
     }
   }
   const services = new Map([...server.services].map(([id, service]) => [id, limitOne(id, service, check)]))
   // A predicate is assumed to permit some commands.
-  const mayCommand = typeof allowed === "function" || hasCommands(services, parts, names)
+  const mayCommand = typeof allowed === "function" || hasCommands(services, parts, names) ||
+    [...queues.values()].some((queue) => names.includes(queue))
   return (request, channel) =>
     !mayCommand && opensSession(request)
       ? Effect.succeed(withoutSession)
@@ -124,15 +151,19 @@ export const limit = (
 const limitOne = (id: string, service: ServedService, check: (use: Use) => void): ServedService => {
   const { described, queries } = service
   const { codecs, prefix = "" } = described
+  const checkOperation = (queue: string | undefined, use: Use) =>
+    check(queue === undefined ? use : wholeUse(permissionOf(id, queue)))
   const acceptPayload = (logged: string, json: unknown): unknown => {
     const payload = codecs.acceptPayload(logged, json)
-    check({ kind: "command", service: id, name: `${id}.${tagOf(described, logged.slice(prefix.length))}`, payload })
+    const own = logged.slice(prefix.length)
+    const name = `${id}.${tagOf(described, own)}`
+    checkOperation(described.commands[own]?.queue, { kind: "command", service: id, name, payload })
     return payload
   }
   const limited = [...queries].map(([tag, query]) => {
     const decode = (json: unknown): unknown => {
       const payload = query.payload.decode(json)
-      check({ kind: "query", service: id, name: `${id}.${tag}`, payload })
+      checkOperation(described.queries[tag]?.queue, { kind: "query", service: id, name: `${id}.${tag}`, payload })
       return payload
     }
     return [tag, { ...query, payload: { ...query.payload, decode } }] as const

@@ -47,7 +47,7 @@ const currentState = ({ read }: Node, service: HostedService): Effect.Effect<Cur
   )
 
 const operationsOf = (operations: Described["commands"]) =>
-  callable(operations).filter(({ operation }) => !isInternal(operation))
+  callable(operations).filter(({ operation }) => !isInternal(operation) && operation.queue === undefined)
     .map(({ operation, tag }) => ({ name: tag, payload: shapeOf(operation.payload.ast) }))
 
 const infoOf = ({ described, isUnlisted }: HostedService, { value }: CurrentState): typeof ServiceInfo.Type => ({

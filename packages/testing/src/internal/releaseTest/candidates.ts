@@ -2,6 +2,7 @@
 import type { Description } from "effect-raft/Replicated"
 import type * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
+import { tagOf } from "./commandVersions.ts"
 import { PayloadVariants } from "./payloadVariants.ts"
 import type { Payloads, Step } from "./randomCommands.ts"
 import { kindOf } from "./replies.ts"
@@ -38,13 +39,15 @@ export class Candidates {
   /** The commands that have changed the state with fresh values. */
   private readonly creating = new Set<string>()
   private readonly earlier = new Map<string, EarlierPayloads>()
+  /** The last reply to the worker of each queue, by the tag of its command. */
+  private readonly claims = new Map<string, unknown>()
 
   constructor(options: Options, pool: ValuePool) {
     this.options = options
     this.pool = pool
   }
 
-  /** Yields at least one payload for a command, and at most `trials` that differ in more than a generated default. */
+  /** Yields at most `trials` payloads for a command that differ in more than a generated default. */
   *of(
     samples: ReadonlyArray<Step>,
     trials: number,
@@ -61,10 +64,14 @@ export class Candidates {
       const text = JSON.stringify(json)
       if (tried.has(text)) continue
       tried.add(text)
-      const step = sample.writer.rewrite(sample, json)
+      const { name, writer } = sample
+      // A random request of a queue's worker names no run, and would never reach `onOutcome`.
+      const worker = writer.version.commands?.[name]?.worker
+      const claims = () => this.claims.get(tagOf(writer.version, name))
+      const step = writer.rewrite(sample, json, worker && ((payload) => worker.follow(payload, claims())))
       // A user lists payloads to exclude the values that only one version accepts, so a variant must not add those.
       if (step !== undefined && (!isShared || (step.isShared && isAdmitted(step)))) yield* this.withFreshValues(step)
-      else if (trial === 0) yield* this.withFreshValues(sample)
+      else if (trial === 0 && worker === undefined) yield* this.withFreshValues(sample)
     }
   }
 
@@ -72,6 +79,7 @@ export class Candidates {
   record(candidate: Step, version: Description, reply: unknown, hasChanged: boolean): void {
     const { json, name } = candidate
     if (hasChanged && candidate === this.refreshed) this.creating.add(name)
+    if (hasChanged && version.commands?.[name]?.worker !== undefined) this.claims.set(tagOf(version, name), reply)
     const kind = kindOf(version, reply)
     const earlier = this.earlier.get(name) ?? new EarlierPayloads()
     this.earlier.set(name, earlier)

@@ -31,6 +31,7 @@ export class Coverage {
   constructor(versions: Versions, groups: ReadonlyArray<Group>, tested: Group) {
     const { commands = {}, payloads } = versions.after
     const names = tested.filter((name) => Object.hasOwn(payloads, name) && !isInternal(commands[name] ?? {}))
+      .filter((name) => commands[name]?.queue === undefined)
     this.versions = versions
     this.groups = groups
     this.counts = new Map(names.map((name) => [name, { sent: 0, succeeded: 0, changed: 0 }]))
@@ -38,7 +39,13 @@ export class Coverage {
 
   /** Records a sequence. A command that both versions have counts only where both ran it. */
   add(group: Group, run: { readonly hasChanged: boolean; readonly outcomes: ReadonlyArray<Outcome> }): void {
-    if (run.hasChanged || run.outcomes.length === 0) this.effective.push(group)
+    // A queue's worker changes the state even if the queue stays empty.
+    const { after, before } = this.versions
+    const own = run.outcomes.filter(({ name }) =>
+      (after.commands?.[name] ?? before.commands?.[name])?.queue === undefined
+    )
+    const hasEffect = own.length < run.outcomes.length ? own.some(({ hasChanged }) => hasChanged) : run.hasChanged
+    if (hasEffect || own.length === 0) this.effective.push(group)
     for (const { hasChanged, isCompared, isSuccess, name } of run.outcomes) {
       const counts = this.counts.get(name)
       if (counts === undefined || (!isCompared && Object.hasOwn(this.versions.before.payloads, name))) continue

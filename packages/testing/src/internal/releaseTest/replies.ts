@@ -34,6 +34,8 @@ export const difference = (
   [before, oldReply]: readonly [Description, unknown],
   [after, newReply]: readonly [Description, unknown]
 ): readonly [after: string, before: string] | undefined => {
+  // A queue's reply only repeats items of the state, and follows their migration.
+  if (after.commands?.[name]?.queue !== undefined) return undefined
   const next = format(name, newReply, after, before)
   const old = format(name, oldReply, before, before)
   return next === undefined || old === undefined || next === old ? undefined : [next, old]

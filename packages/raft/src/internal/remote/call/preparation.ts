@@ -75,16 +75,23 @@ const complete = Effect.fnUntraced(function*({ payload, payloadSchema, prune }: 
 const notFound = (kind: string, given: string, known: ReadonlyArray<string>) =>
   new CallApi.CallError({ reason: "NotFound", message: unknownName(kind, given, known) })
 
+/** Omits the operations that only the library calls. */
+const tagsOf = (operations: ServedService["described"]["commands"]): ReadonlyArray<string> =>
+  callable(operations).flatMap(({ operation, tag }) =>
+    isInternal(operation) || operation.queue !== undefined ? [] : tag
+  )
+
 export const lookUp = Effect.fnUntraced(function*(
   services: ReadonlyMap<string, ServedService>,
   { name, service }: typeof CallApi.lookUp.payload.Type
 ) {
   const served = services.get(service)
   if (served === undefined) return yield* notFound("service", service, [...services.keys()])
-  const commands = callable(served.described.commands).flatMap(({ operation, tag }) => isInternal(operation) ? [] : tag)
+  const commands = tagsOf(served.described.commands)
+  const known = [...commands, ...tagsOf(served.described.queries)]
   const isCommand = commands.includes(name)
-  const operation = (isCommand ? served.commands : served.queries).get(name)
-  if (operation === undefined) return yield* notFound("command or query", name, [...commands, ...served.queries.keys()])
+  const operation = known.includes(name) ? (isCommand ? served.commands : served.queries).get(name) : undefined
+  if (operation === undefined) return yield* notFound("command or query", name, known)
   return { operation, isCommand, hasPayload: operation.prune === undefined }
 })
 

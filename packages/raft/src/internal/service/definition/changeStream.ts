@@ -17,6 +17,7 @@ export type Change =
     readonly now: number
   }
   | { readonly _tag: "Due"; readonly at: Cursor; readonly now: number }
+  | { readonly _tag: "Outbox"; readonly queue: string; readonly at: Cursor; readonly now: number }
   | { readonly _tag: "Missed"; readonly at: Cursor }
 
 /** The maximum number of changes per page. */
