@@ -18,5 +18,5 @@ export const toDates = (queue: Stored, toDate: (clusterTime: number) => number):
   Iterable.reduce(
     queue.rows,
     { ...queue, now: toDate(queue.now) },
-    (rest, [id, row]) => put(rest, id, { ...row, dueAt: toDate(row.dueAt) })
+    (rest, [id, row]) => put(rest, id, { ...row, dueAt: toDate(row.dueAt), failedAt: row.failedAt === null ? null : toDate(row.failedAt) })
   )

@@ -13,8 +13,9 @@ const follow = (random: Request, reply: Reply | undefined): Request | undefined 
     id,
     round
   }))
-  // With `seen: 0`, each reply lists all claims.
-  return { ...random, token: 1, seen: 0, reports, concurrency: 4, isLast: false, suspects: { crashes: 2, turn: 0 } }
+  // Each reply lists all claims.
+  const claims = { from: { id: 0, round: 0 }, limit: 4, concurrency: 4 }
+  return { ...claims, token: 1, reports, isLast: false, suspects: { crashes: 2, turn: 0 } }
 }
 
 /** The casts are safe: the values have passed the command's schemas. */
