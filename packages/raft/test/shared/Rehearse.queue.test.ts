@@ -15,12 +15,16 @@ const release = ({ field = "to", previous, step = 1 }: Release = {}) => {
   const Mails = Outbox.schema(Schema.Struct({ [field]: Schema.Int }), { version: previous === undefined ? 1 : 2 })
   const State = Schema.Struct({ mails: Mails, sent: Schema.Int })
   const counting = (by: number) => (state: typeof State.Type) => ({ ...state, sent: state.sent + by })
-  return service(State, { mails: Outbox.empty(Mails), sent: 0 }, {
-    edit: (state, n) => ({ ...state, mails: Outbox.add(state.mails, { [field]: n }) }),
-    onOutcome: { mails: counting(step) },
-    previousOutcome: { mails: previous === undefined ? undefined : counting(previous) },
-    migrations: field === "to" ? [] : [Migration.rename("mails.rows.item.to", field)]
-  })
+  return service(
+    State,
+    { mails: Outbox.empty(Mails), sent: 0 },
+    {
+      edit: (state, n) => ({ ...state, mails: Outbox.add(state.mails, { [field]: n }) }),
+      onOutcome: { mails: counting(step) },
+      previousOutcome: { mails: previous === undefined ? undefined : counting(previous) },
+      migrations: field === "to" ? [] : [Migration.rename("mails.rows.item.to", field)]
+    }
+  )
 }
 
 const exchange = (...reports: Array<object>) =>

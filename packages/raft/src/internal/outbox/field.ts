@@ -7,6 +7,7 @@ import * as FieldOperations from "../service/definition/fieldOperations.ts"
 import { operationsOf, type Schemas } from "./exchange.ts"
 import { guard } from "./guard.ts"
 import * as Rows from "./queue.ts"
+import { workerModel } from "./workerModel.ts"
 
 interface Declared extends Schemas {
   readonly empty: () => Rows.Stored
@@ -18,7 +19,7 @@ export const schemaOf = (schemas: Schemas) => {
   const stored = Rows.schemaOf(schemas.item)
   const empty = () => ({ rows: Table.empty(stored.fields.rows), lastId: 0, token: 0, round: 0, now: 0 })
   return stored.annotate({
-    [FieldOperations.annotation]: operationsOf(schemas),
+    [FieldOperations.annotation]: operationsOf(schemas, workerModel),
     [FieldGuards.annotation]: guard,
     [annotation]: { ...schemas, empty } satisfies Declared
   })
