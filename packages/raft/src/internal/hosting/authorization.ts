@@ -124,12 +124,13 @@ export const limit = (
   const names = typeof allowed === "function" ? [] : allowed
   const queues = queuesOf(server.services)
   const hint = hintOf([...namesOf(server.services), ...parts.keys(), ...queues.values()], names, owner)
-  const isAllowed = typeof allowed === "function"
+  const permits = typeof allowed === "function"
     ? (use: Use) => accepts(allowed, use)
     : ({ name, service }: Pick<Use, "name" | "service">) => names.includes(service) || names.includes(name)
+  const isAllowed = (use: Use): boolean =>
+    permits(use) || queuesNeeding(use, queues).some((queue) => permits(wholeUse(queue)))
   const check = (use: Use): void => {
-    if (isAllowed(use) || queuesNeeding(use, queues).some((queue) => isAllowed(wholeUse(queue)))) return
-    throw new Error(`${clients} may not use ${use.name}${hint}`)
+    if (!isAllowed(use)) throw new Error(`${clients} may not use ${use.name}${hint}`)
   }
   const isPartAllowed = (id: string): boolean => {
     try {

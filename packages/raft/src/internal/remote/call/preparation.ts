@@ -75,11 +75,9 @@ const complete = Effect.fnUntraced(function*({ payload, payloadSchema, prune }: 
 const notFound = (kind: string, given: string, known: ReadonlyArray<string>) =>
   new CallApi.CallError({ reason: "NotFound", message: unknownName(kind, given, known) })
 
-/** Omits the operations that only the library calls. */
-const tagsOf = (operations: ServedService["described"]["commands"]): ReadonlyArray<string> =>
-  callable(operations).flatMap(({ operation, tag }) =>
-    isInternal(operation) || operation.queue !== undefined ? [] : tag
-  )
+/** Omits the operations that only the library sends. */
+const callableIn = (operations: ServedService["described"]["commands"]) =>
+  callable(operations).filter(({ operation }) => !isInternal(operation) && operation.worker === undefined)
 
 export const lookUp = Effect.fnUntraced(function*(
   services: ReadonlyMap<string, ServedService>,
@@ -87,11 +85,14 @@ export const lookUp = Effect.fnUntraced(function*(
 ) {
   const served = services.get(service)
   if (served === undefined) return yield* notFound("service", service, [...services.keys()])
-  const commands = tagsOf(served.described.commands)
-  const known = [...commands, ...tagsOf(served.described.queries)]
-  const isCommand = commands.includes(name)
-  const operation = known.includes(name) ? (isCommand ? served.commands : served.queries).get(name) : undefined
-  if (operation === undefined) return yield* notFound("command or query", name, known)
+  const commands = callableIn(served.described.commands)
+  const isCommand = commands.some(({ tag }) => tag === name)
+  const operation = (isCommand ? served.commands : served.queries).get(name)
+  if (operation === undefined) {
+    // Tools call the operations of a queue, but a person does not.
+    const own = [...commands, ...callableIn(served.described.queries)].filter((each) => !each.operation.queue)
+    return yield* notFound("command or query", name, own.map(({ tag }) => tag))
+  }
   return { operation, isCommand, hasPayload: operation.prune === undefined }
 })
 
