@@ -8,13 +8,14 @@ import { ifComplete } from "../fixtures/completeRun.ts"
 import { eventually } from "../fixtures/eventually.ts"
 import { typeErrorsIn } from "../released/Release.ts"
 import * as Application from "../stacks/Application.ts"
+import type { Member } from "./ProcessCluster.ts"
 import * as StoreCluster from "./storeCluster.ts"
 
-type Members = ReadonlyArray<StoreCluster.Member>
+type Members = ReadonlyArray<Member>
 
 const tokensOf = (value: unknown) => String(value).split(",").slice(0, -1)
 
-const awaitExpiry = (member: StoreCluster.Member, key: string) =>
+const awaitExpiry = (member: Member, key: string) =>
   eventually(`"${key}" has expired on ${member.id}`, member.eventually("read", key), { until: (text) => text === null })
 
 /** Appends unique tokens to one key, so that its value shows each write that is lost or applied twice. */
@@ -22,7 +23,7 @@ class Writes {
   acknowledged: Array<string> = []
   sent = 0
 
-  async #write(member: StoreCluster.Member): Promise<void> {
+  async #write(member: Member): Promise<void> {
     const token = `${this.sent++}`
     await member.request("propose", JSON.stringify({ key: "tokens", text: `${token},` }))
     this.acknowledged.push(token)
@@ -72,7 +73,7 @@ const leaderOf = (members: Members) => {
   return eventually("a member leads", Effect.flatMap(leader, (found) => Effect.fromOption(found)))
 }
 
-const filesSetAside = ({ folder }: StoreCluster.Member) => globSync(join(folder, "data/raft/store.db.aside-*"))
+const filesSetAside = ({ folder }: Member) => globSync(join(folder, "data/raft/store.db.aside-*"))
 
 it.live("the store compiles, and passes the guide's suite", () =>
   Effect.gen(function*() {
