@@ -98,8 +98,8 @@ it("`at` is a number or a date, and `group` a string", () => {
   for (const at of [Number.NaN, Infinity, new Date("never")]) {
     assert.throws(() => Outbox.add(empty, "job", { at }), "must be a finite number or a valid date")
   }
-  // @ts-expect-error
-  assert.throws(() => Outbox.add(empty, "job", { group: 1 }), "must be a string")
+  const untyped: object = { group: 1 }
+  assert.throws(() => Outbox.add(empty, "job", untyped), "must be a string")
 })
 
 class Box extends Schema.Class<Box>("Box")({ jobs: Jobs }) {}

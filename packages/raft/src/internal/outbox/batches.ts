@@ -38,7 +38,7 @@ export class Batches {
     this.#send = send
   }
 
-  /** Whether another exchange must follow at once. */
+  /** Whether another exchange must follow immediately. */
   get isUnfinished(): boolean {
     return this.#reports.length > 0 || this.#hasMoreRuns || this.#isSeparate
   }

@@ -60,7 +60,8 @@ const overviewOf = (
   { after = 0, isBackwards = false, limit }: typeof overview.payload.Type,
   now: number
 ): Overview => {
-  const [running, dead] = [countOf(queue, "claimed"), countOf(queue, "dead")]
+  const running = countOf(queue, "claimed")
+  const dead = countOf(queue, "dead")
   const page = limit < 1 ? [] : Table.page(queue.rows, "byStatus", {
     prefix: ["dead"],
     from: ["dead", 0, after + 1],

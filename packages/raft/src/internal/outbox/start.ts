@@ -34,19 +34,25 @@ interface Options<Self, Id extends string, D extends Replicated.Definition, E, R
 /** One command may claim or release this many items. */
 const maxConcurrency = 10_000
 
+/** A queue's schema adds operations to its service, which the service's type omits. */
+const hasQuery = <Self, Id extends string>(
+  service: object,
+  name: string
+): service is Replicated.ServiceClass<Self, Id, Exchange.Definition> => name in Registry.find(service).queries
+
 export const start = Effect.fnUntraced(
   function*<Self, Id extends string, D extends Replicated.Definition, E, R>(options: Options<Self, Id, D, E, R>) {
     const { concurrency = 10, execute, queue, retry } = options
     const { id, state } = Registry.find(options.service)
     const name = `${id}.${queue}`
     const schemas = Field.schemasAt(state.ast, queue)
-    // The cast is safe once the field is a queue: its schema adds these operations, which the service's type omits.
-    const service = options.service as unknown as Replicated.ServiceClass<Self, Id, Exchange.Definition>
+    const notAQueue = () =>
+      new TypeError(`${name} is not a queue. \`queue\` must name a field of the state that is an Outbox.schema`)
     const names = Exchange.namesOf(queue)
-    const exchange = (yield* service)[names.exchange]
-    if (schemas === undefined || exchange === undefined) {
-      throw new TypeError(`${name} is not a queue. \`queue\` must name a field of the state that is an Outbox.schema`)
-    }
+    const given: object = options.service
+    if (schemas === undefined || !hasQuery<Self, Id>(given, names.status)) throw notAQueue()
+    const exchange = (yield* given)[names.exchange]
+    if (exchange === undefined) throw notAQueue()
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > maxConcurrency) {
       throw new RangeError(`concurrency is ${concurrency}, and must be a whole number from 1 to ${maxConcurrency}`)
     }
@@ -62,7 +68,7 @@ export const start = Effect.fnUntraced(
       },
       isDeclared: Schema.is(schemas.error),
       exchange,
-      statuses: Replicated.watch(service, names.status, {}, { refreshInterval: "10 seconds" }),
+      statuses: Replicated.watch(given, names.status, {}, { refreshInterval: "10 seconds" }),
       reports: [],
       schedules: new Map()
     }

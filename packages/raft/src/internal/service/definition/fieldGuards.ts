@@ -35,7 +35,8 @@ export const of = (id: string, state: SchemaAST.AST): Guards => {
   }
   refuse("the state has a record of queues", state.indexSignatures.map(({ type }) => type))
   return state.propertySignatures.flatMap(({ name, type }): Guards => {
-    const [field, guard] = [String(name), guardOf(type)]
+    const field = String(name)
+    const guard = guardOf(type)
     if (SchemaAST.isOptional(type)) return refuse(`the optional field ${field} has a queue`, [type])
     refuse(`a queue is nested in the field ${field}`, guard === undefined ? [type] : partsOf(type))
     return guard === undefined ? [] : [[field, guard]]
