@@ -21,6 +21,7 @@ const gate = {
   enter: Effect.void,
   leave: Effect.void,
   unlessPaused: <A>(take: A) => take,
+  mayStart: () => true,
   isStopping: () => false,
   isShutdown: () => false
 }
