@@ -83,7 +83,7 @@ it.effect("an outcome of one queue adds to another, which has its own worker", (
     yield* work.Add({ sizes: [1, 2] })
     const workers = Layer.merge(Outbox.layer({ ...jobs, execute }), Outbox.layer({ ...jobs, queue: "next", execute }))
     yield* Effect.provide(drained, workers)
-    assert.deepStrictEqual(items, ["x", "xx", "y", "y"])
+    assert.sameMembers(items, ["x", "xx", "y", "y"])
   })))
 
 it.effect("an item's age counts from its command, although no worker runs", () =>

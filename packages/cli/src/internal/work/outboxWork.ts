@@ -39,12 +39,12 @@ const listingOf = Effect.fnUntraced(function*({ operator }: Target, { field, nam
     consistency: "stale",
     nodes
   })
-  const { dead, deadLetters, running, waiting } = yield* Schema.decodeUnknownEffect(
+  const { dead, deadLetters, oldestWaiting, running, waiting } = yield* Schema.decodeUnknownEffect(
     OutboxOverview.overview.success
   )(Result.merge(reply))
   const now = yield* Clock.currentTimeMillis
   return {
-    work: { kind, name, waiting, running, failed: dead } as const,
+    work: { kind, name, waiting, running, failed: dead, oldestWaitingMillis: oldestWaiting } as const,
     failures: deadLetters.map(({ cause, failedAgo, id }) =>
       ({ kind, name, id: String(id), at: Math.round(now - failedAgo), why: cause }) as const
     )

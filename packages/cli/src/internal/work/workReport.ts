@@ -32,9 +32,9 @@ const printWork = ({ work }: Listing): ReadonlyArray<string> => {
   ])
 }
 
-/** A cause on one line, without its stack trace. */
+/** A cause on one line, without its stack traces and the braces around a nested cause. */
 const summaryOf = (why: string): string => {
-  const text = oneLine(why.replaceAll(/\n\s+at .*/g, "")).trim()
+  const text = oneLine(why.replaceAll(/\n\s+at .*(\n\s*\}$)*/gm, "")).trim()
   return text.length > limits.why ? `${text.slice(0, limits.why)}…` : text
 }
 

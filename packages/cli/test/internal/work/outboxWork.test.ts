@@ -39,12 +39,13 @@ const gauge = (id: string, state?: string) =>
 
 it.effect("an operator lists, retries and deletes dead letters, whatever the nodes allow", () => {
   const sent: Array<string> = []
+  const error = new Error("no \u001b[2Jroute", { cause: new Error("refused") })
   let isDown = true
   const mailer = Outbox.layer({
     service: Orders,
     queue: "mails",
     retry: Schedule.recurs(0),
-    execute: ({ to }) => isDown ? Effect.die("no \u001b[2Jroute") : Effect.sync(() => sent.push(to))
+    execute: ({ to }) => isDown ? Effect.die(error) : Effect.sync(() => sent.push(to))
   })
   return WorkCluster.run(Effect.gen(function*() {
     const { cli, n1 } = yield* WorkCluster.make((options) => Layer.provideMerge(mailer, node(options)))
@@ -53,11 +54,11 @@ it.effect("an operator lists, retries and deletes dead letters, whatever the nod
     assert.strictEqual(yield* gauge("work", "failed"), 2)
     const { code, out } = yield* cli("work")
     assert.strictEqual(code, 0)
-    assert.include(out, `${name}  2  Error: no \\u001b[2Jroute`)
+    assert.include(out, `${name}  2  Error: no \\u001b[2Jroute [cause]: Error: refused\n`)
     const listed = (yield* cli("work", "--json")).out
     assert.notMatch(out + listed, /hunter2|example\.com/)
     assert.deepStrictEqual(JSON.parse(listed).work, [
-      { kind: "outbox", name, waiting: 0, running: 0, failed: 2 }
+      { kind: "outbox", name, waiting: 0, running: 0, failed: 2, oldestWaitingMillis: 0 }
     ])
 
     isDown = false
@@ -76,11 +77,31 @@ it.effect("an item ages from its arrival without a worker, cannot be deleted, an
     yield* Effect.sleep("5 minutes")
     yield* Effect.provide(place("ann"), n1.services)
     yield* Effect.sleep("100 seconds")
-    assert.closeTo(yield* gauge("work_oldest_waiting_seconds"), 75, 16)
+    assert.closeTo(yield* gauge("work_oldest_waiting_seconds"), 85, 16)
     const { code, err } = yield* cli("delete", name, "1")
     assert.strictEqual(code, 2)
     assert.include(err, "is not a dead letter")
     yield* Effect.all([n1.stop, n2.stop])
     const [work] = JSON.parse((yield* cli("work", "--json")).out).work
     assert.strictEqual(work.waiting, 1)
+    assert.closeTo(work.oldestWaitingMillis, 100_000, 5000)
   })))
+
+it.effect("an item of the initial state is not as old as the epoch, and hides no other item's age", () => {
+  const mail = { to: "ann", key: Redacted.make("") }
+  const dated = Orders.toLayer(
+    { mails: Outbox.add(Outbox.empty(Mails), mail) },
+    { Place: ({ mails }) => [{ mails: Outbox.add(mails, mail) }, undefined] },
+    { time: "date" }
+  )
+  return WorkCluster.run(Effect.gen(function*() {
+    const { cli, n1 } = yield* WorkCluster.make((options) => Replicated.node([dated, Locks.layer], options))
+    const age = Effect.map(cli("work", "--json"), ({ out }) => JSON.parse(out).work[0].oldestWaitingMillis)
+    yield* Effect.sleep("1 minute")
+    assert.strictEqual(yield* age, 0)
+    for (const expected of [20_000, 40_000]) {
+      yield* Effect.provide(place("ann"), n1.services)
+      assert.closeTo(yield* Effect.delay(age, "20 seconds"), expected, 2000)
+    }
+  }))
+})

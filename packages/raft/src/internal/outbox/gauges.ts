@@ -1,7 +1,6 @@
 /** Exports the gauges of a queue on each member. They need no worker, whose absence they must reveal. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import * as Monotonic from "../../shared/Monotonic.ts"
 import type { OnHost } from "../service/definition/fieldOperations.ts"
 import { exportGauges } from "../work/workGauges.ts"
 import { namesOf, overview } from "./operator.ts"
@@ -11,15 +10,9 @@ type Query = (payload: object, options: object) => Effect.Effect<unknown, unknow
 export const of = (field: string): OnHost => (service, client) => {
   // The queue's schema has added this query, which the client's type omits.
   const query: Query = Reflect.get(client, namesOf(field).overview)
-  /** Since when every collection has found a due item. */
-  let busySince: number | undefined
   return exportGauges(Effect.gen(function*() {
     const reply = yield* query({ limit: 0 }, { consistency: "stale" })
-    const { dead, oldestWaiting: atMost, running, waiting } = yield* Schema.decodeUnknownEffect(overview.success)(reply)
-    const now = yield* Monotonic.now
-    busySince = atMost === 0 ? undefined : busySince ?? now
-    // `add` does not know the time, so an item that follows an idle night looks as old as that night.
-    const oldestWaiting = Math.min(atMost, now - (busySince ?? now))
+    const { dead, oldestWaiting, running, waiting } = yield* Schema.decodeUnknownEffect(overview.success)(reply)
     return [{ kind: "outbox", name: `${service}.${field}`, waiting, running, failed: dead, oldestWaiting }]
   }))
 }

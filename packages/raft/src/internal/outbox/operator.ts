@@ -4,6 +4,7 @@
  *
  * Old logs replay the commands, so a different behavior needs a new name.
  */
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Table from "../../Table.ts"
 import { command, query } from "../service/definition/serviceDefinition.ts"
@@ -35,7 +36,7 @@ export const overview = query({
     waiting: Schema.Int,
     running: Schema.Int,
     dead: Schema.Int,
-    /** An upper bound of how long the oldest item that needs only a slot has been due; 0 if none is due. */
+    /** How long the oldest item that needs only a slot has been due; 0 if none is due. */
     oldestWaiting: Schema.Finite,
     deadLetters: Schema.Array(Schema.Struct({
       id: Schema.Int,
@@ -55,6 +56,17 @@ export const change = command({
   success: Schema.Literals(["Done", "NotFound", "NotDead"])
 })
 
+/**
+ * Since when the oldest item has been due. No command has given a time to the items of the initial state, so they are
+ * due at 0. They are at least as old as the queue's last change, and as any item that has a time.
+ */
+const dueSince = (queue: Stored): number => {
+  const first = Math.min(firstDue(queue, "ready"), firstDue(queue, "suspect"))
+  if (first > 0) return first
+  const timed = Table.first(queue.rows, "byStatus", { prefix: ["ready"], from: ["ready", 1] })
+  return Math.min(queue.now > 0 ? queue.now : Infinity, Option.getOrUndefined(timed)?.[1].dueAt ?? Infinity)
+}
+
 const overviewOf = (
   queue: Stored,
   { after = 0, isBackwards = false, limit }: typeof overview.payload.Type,
@@ -72,7 +84,7 @@ const overviewOf = (
     waiting: Table.size(queue.rows) - running - dead,
     running,
     dead,
-    oldestWaiting: Math.max(0, now - Math.min(firstDue(queue, "ready"), firstDue(queue, "suspect"))),
+    oldestWaiting: Math.max(0, now - dueSince(queue)),
     deadLetters: page.map(([id, { cause, crashes, failedAt, failures, group }]) => ({
       id,
       group: group?.slice(0, maxGroupLength).toWellFormed() ?? null,
