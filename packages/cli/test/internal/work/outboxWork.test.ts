@@ -39,7 +39,9 @@ const gauge = (id: string, state?: string) =>
 
 it.effect("an operator lists, retries and deletes dead letters, whatever the nodes allow", () => {
   const sent: Array<string> = []
-  const error = new Error("no \u001b[2Jroute", { cause: new Error("refused") })
+  const failure = (message: string, cause?: Error) =>
+    Object.assign(new Error(message, { cause }), { stack: `Error: ${message}\n    at send (mail.js:1:1)` })
+  const error = failure("no \u001b[2Jroute", failure("refused"))
   let isDown = true
   const mailer = Outbox.layer({
     service: Orders,
