@@ -55,7 +55,7 @@ const commandAt = (step: number) => {
 
 await Effect.runPromise(Effect.gen(function*() {
   // The IDs have a floor, as after a restore from backup.
-  const capabilities = [...(yield* start()).capabilities, "effect-raft/ids 1 500"]
+  const capabilities = [...(yield* start()).capabilities, "effect-raft/ids 1/0 500"]
   const { apply, snapshot } = yield* start(capabilities)
   print(capabilities)
   for (let step = 1; step <= 300; step++) {

@@ -63,6 +63,20 @@ it.effect("`onOutcome` sees a success once, although its report is repeated or i
     assert.deepStrictEqual(outcomes.map(({ id }) => id), [1, 2])
   }))
 
+it.effect("a reply repeats the claims of a lost one, in pages", () =>
+  Effect.gen(function*() {
+    const { apply } = yield* group
+    yield* apply("Add", { item: "b1", group: "b", at: 0 })
+    const request = (part: object) => apply("jobs.exchange1", { ...fixed, concurrency: 9, reports: [], ...part })
+    const runsOf = (reply: unknown) => Schema.decodeUnknownSync(Reply)(reply).runs
+    const [lost, later] = [{ id: 1, round: 1 }, { id: 4, round: 2 }]
+    assert.deepStrictEqual(runsOf(yield* request({})), [lost, later])
+    const page = yield* request({ limit: 1 })
+    assert.deepStrictEqual(runsOf(page), [lost])
+    assert.deepNestedInclude(page, { next: later })
+    assert.deepStrictEqual(runsOf(yield* request({ from: later })), [later])
+  }))
+
 it.effect("an operator retries and deletes only dead letters", () =>
   Effect.gen(function*() {
     const { apply, exchange } = yield* group

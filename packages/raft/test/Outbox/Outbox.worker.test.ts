@@ -60,8 +60,8 @@ const scenario = (script: (work: Work["Service"]) => Effect.Effect<void, unknown
 
 const jobs = { service: Work, queue: "jobs", concurrency: 50 } as const
 
-const overviewOf = (work: object) => {
-  const result: Effect.Effect<unknown> = Reflect.get(work, "jobs.overview1")({ limit: 5 })
+const overviewOf = (work: object, field = "jobs") => {
+  const result: Effect.Effect<unknown> = Reflect.get(work, `${field}.overview1`)({ limit: 5 })
   return Effect.map(result, Schema.decodeUnknownSync(overview.success))
 }
 
@@ -115,4 +115,13 @@ it.effect("a long schedule is not replayed at each failure", () =>
     yield* Effect.provide(drained, Outbox.layer({ ...jobs, execute, retry }))
     assert.strictEqual(attempts, 100)
     assert.isBelow(steps, 300)
+  })))
+
+it.effect("an item that `onOutcome` adds to another queue has its age from that outcome", () =>
+  scenario(Effect.fn(function*(work) {
+    yield* Effect.delay(work.Add({ sizes: [1] }), "1 minute")
+    yield* Effect.provide(Effect.sleep("5 seconds"), Outbox.layer({ ...jobs, execute: () => Effect.succeed("more") }))
+    const { oldestWaiting, waiting } = yield* overviewOf(work, "next")
+    assert.strictEqual(waiting, 1)
+    assert.closeTo(oldestWaiting, 5000, 500)
   })))

@@ -8,7 +8,7 @@ import type { FieldGuard } from "../service/definition/fieldGuards.ts"
 import { cancelAll, type Stored } from "./queue.ts"
 
 /** An older queue would repeat finished items, reuse IDs, and lose track of its worker. */
-export const checked = (field: string, given: Stored, returned: Stored | undefined): Stored => {
+const checked = (field: string, given: Stored, returned: Stored | undefined): Stored => {
   if (returned?.token === given.token && returned.round === given.round && returned.lastId >= given.lastId) {
     return returned
   }

@@ -6,20 +6,21 @@ import { SessionTable } from "../../../src/internal/commands/sessions/sessionTab
 import { LeaderEntries } from "../../../src/internal/commands/time/leaderEntries.ts"
 
 const empty = Outbox.empty(Outbox.schema(Schema.String))
+const cluster = { origin: 2, epoch: 0, hasWholeLog: false }
 const nextId = (agreed: ReadonlyArray<string>) =>
   IdFloor.using(IdFloor.floorIn(agreed), () => Outbox.add(empty, "item").lastId)
 
 it("IDs count from 1 in a new cluster, and from the time in microseconds in a restored one", () => {
-  const original = IdFloor.record(["other"], { origin: 25, hasWholeLog: true }, 1000)
-  const restored = IdFloor.record(original, { origin: 2, hasWholeLog: false }, 3000)
+  const original = IdFloor.record(["other"], { origin: 25, epoch: 0, hasWholeLog: true }, 1000)
+  const restored = IdFloor.record(original, cluster, 3000)
   assert.deepStrictEqual([nextId(original), nextId(restored), Outbox.add(empty, "item").lastId], [1, 3_000_001, 1])
-  assert.deepStrictEqual([IdFloor.isRecorded(original, 2), IdFloor.isRecorded(restored, 2)], [false, true])
+  assert.deepStrictEqual([IdFloor.isRecorded(original, cluster), IdFloor.isRecorded(restored, cluster)], [false, true])
   // Logs store this form.
-  assert.deepStrictEqual(restored, ["other", "effect-raft/ids 2 3000000"])
+  assert.deepStrictEqual(restored, ["other", "effect-raft/ids 2/0 3000000"])
 })
 
 it("a wrong clock neither lowers the floor nor makes an ID unsafe", () => {
-  const after = (date: number) => IdFloor.record(["effect-raft/ids 2 3000000"], { origin: 3, hasWholeLog: false }, date)
+  const after = (date: number) => IdFloor.record(["effect-raft/ids 2/0 3000000"], { ...cluster, origin: 3 }, date)
   assert.strictEqual(nextId(after(0)), 3_000_001)
   assert.isTrue(Number.isSafeInteger(nextId(after(2 ** 47))))
 })
@@ -29,7 +30,7 @@ it("a leader logs a missing floor at once in each term, and with the agreed date
   const entries = new LeaderEntries({
     sessionTable: new SessionTable(),
     common: () => [],
-    idRecord: () => ({ origin: 2, hasWholeLog: false, term, date: 5 }),
+    idRecord: () => ({ ...cluster, term, date: 5 }),
     limits: { electionTimeout: 1000, heartbeatInterval: 100 }
   })
   const floors = (date?: number) => entries.next(0, undefined, date).map(({ agreed = [] }) => IdFloor.floorIn(agreed))

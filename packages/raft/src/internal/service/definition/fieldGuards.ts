@@ -93,6 +93,15 @@ const aroundDue = (guards: Guards, onDue: OnDue): OnDue =>
     return finish(onDue(given, now))
   }, onDue)
 
+/** The application's part of a queue's command; see `LayerOptions.onOutcome`. */
+export type OnOutcome = (state: unknown, outcome: object, now: number) => unknown
+
+/** The state between two outcomes of one command is new, so the node has not frozen it yet. */
+export const aroundOutcome = (guards: Guards, onOutcome: OnOutcome): OnOutcome => (state, outcome, now) => {
+  const [given, finish] = prepare(guards, Object.freeze(Object(state)), now)
+  return finish(onOutcome(given, outcome, now))
+}
+
 type Handlers = Pick<HostedService, "handlers" | "onDue" | "previousDue">
 
 /**
