@@ -5,6 +5,7 @@ import { read, until, write } from "./cronClient.ts"
 import { idOf } from "./cronOccurrences.ts"
 import * as CronRecord from "./cronRecord.ts"
 import { ReplicatedCron } from "./cronService.ts"
+import type { DatedStatus } from "./cronState.ts"
 
 /** Times are Unix times in milliseconds. */
 export interface CronJob {
@@ -37,12 +38,17 @@ export const describe = Effect.fnUntraced(function*(name: string) {
   return job
 })
 
+/** The date advances without a change of the job. */
+const withoutDate = (status: typeof DatedStatus.Type) => ({ ...status, date: 0 })
+
 /** Returns `changed`, which waits until the state behind `describe` differs from the current one. */
 export const nextChange = Effect.fnUntraced(function*(job: string) {
   const service = yield* ReplicatedCron
   const names = [job, CronRecord.record.nameOf(job), CronRecord.requests.nameOf(job)]
-  const seen = yield* Effect.forEach(names, (name) => service.Status({ name }, stale))
-  const changes = names.map((name, index) => until(name, (status) => !Equal.equals(status, seen[index]), stale))
+  const seen = yield* Effect.forEach(names, (name) => Effect.map(service.Status({ name }, stale), withoutDate))
+  const changes = names.map((name, index) =>
+    until(name, (status) => !Equal.equals(withoutDate(status), seen[index]), stale)
+  )
   return { changed: Effect.ignore(Effect.raceAllFirst(changes)) }
 })
 
