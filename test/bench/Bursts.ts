@@ -51,6 +51,8 @@ export interface RunningSubject {
   readonly request: (line: string, work: string) => Promise<string>
   /** The processes whose CPU time is measured, including their children. */
   readonly processes: ReadonlyArray<number>
+  /** The workloads that the subject cannot run. It has no figures for them. */
+  readonly lacks?: ReadonlyArray<string>
   /** Observes the subject after the last burst. The subjects are observed concurrently, so they idle equally long. */
   readonly whileIdle?: () => Promise<Measured>
   /** Takes further measurements, while the other subjects idle. */
@@ -94,8 +96,11 @@ const burstUntilIdle: typeof burst = async (subject, stage, how) => {
   return { ...load, operations: load.all, seconds: (untilLastReply + deferred) / 1000, millis }
 }
 
+const canRun = ({ lacks = [] }: RunningSubject, { work }: Stage): boolean => !lacks.includes(work)
+
 const warmUp = async (run: typeof burst, subjects: ReadonlyArray<RunningSubject>, stage: Stage & WarmUp.Length) => {
   for (const [at, subject] of subjects.entries()) {
+    if (!canRun(subject, stage)) continue
     const isWarm = await WarmUp.run(stage, (milliseconds) => run(subject, stage, String(milliseconds)))
     if (!isWarm) console.error(`The rate of subject ${at + 1} was not steady after the warm-up of ${nameOf(stage)}.`)
   }
@@ -126,14 +131,15 @@ export const interleave = async (
     bursts: [] as Array<Burst>
   }))
   for (const stage of plan.stages) {
+    const able = all.filter(({ subject }) => canRun(subject, stage))
     for (let i = 0; i < rounds * plan.bursts; i++) {
       // Alternates the order, because one subject's deferred work disturbs the next.
-      for (const { bursts, subject } of i % 2 === 0 ? all : all.toReversed()) {
+      for (const { bursts, subject } of i % 2 === 0 ? able : able.toReversed()) {
         if (plan.pause !== undefined) await sleep(plan.pause)
         bursts.push(await run(subject, stage, String(plan.length)))
       }
     }
-    for (const { bursts, byRound } of all) {
+    for (const { bursts, byRound } of able) {
       for (const totals of byRound) totals.push(totalOf(stage, bursts.splice(0, plan.bursts)))
     }
   }

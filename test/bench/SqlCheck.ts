@@ -25,7 +25,8 @@ export const after = async <A>(
   const request = async (line: string, work: string) => {
     const output = await subject.request(line, work)
     const { all }: Load = JSON.parse(output)
-    acknowledged.set(work, (acknowledged.get(work) ?? 0) + all)
+    const kind = work === "remote-orders" ? "orders" : work
+    acknowledged.set(kind, (acknowledged.get(kind) ?? 0) + all)
     return output
   }
   const result = await body({ ...subject, request })

@@ -13,7 +13,7 @@ import * as SqlSchema from "./sqlSchema.ts"
 import * as Work from "./sqlWorkload.ts"
 
 const [nodeArgs, [schema]] = Member.parseArguments()
-const node = Member.layer(nodeArgs, [Sql.service()])
+const node = Member.layer(nodeArgs, [Sql.service({ allows: ["read", "change"] })])
 
 const program = Effect.all([
   Effect.andThen(Member.untilLeader, Work.prepare(SqlSchema.extend(SqlSchema.sqlite, schema))),

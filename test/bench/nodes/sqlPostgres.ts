@@ -16,7 +16,7 @@ const database = PgClient.layer({ url: Redacted.make(url), maxConnections: 64, i
 
 const program = Effect.andThen(
   Work.prepare(SqlSchema.extend(SqlSchema.postgres, schema)),
-  Effect.flatMap(Orders.postgres, Work.serve)
+  Effect.flatMap(Orders.postgres, (orders) => Work.serve(orders, { "remote-orders": orders }))
 )
 
 await Effect.runPromise(Effect.provide(program, database))

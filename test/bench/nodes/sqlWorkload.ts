@@ -62,7 +62,7 @@ const application = (sql: SqlClient.SqlClient) => {
 const isDeadlock = ({ reason }: SqlError.SqlError): boolean => reason._tag === "DeadlockError"
 
 export const serve = Effect.fnUntraced(
-  function*<E>(orders: Effect.Effect<void, E>, others: Readonly<Record<string, Effect.Effect<unknown>>> = {}) {
+  function*<E>(orders: Effect.Effect<void, E>, others: Readonly<Record<string, Effect.Effect<unknown, E>>> = {}) {
     const sql = yield* SqlClient.SqlClient
     const count = (query: string) => Effect.map(sql.unsafe(query).values, ([row]) => Number(row?.[0]))
     yield* BurstRunner.serve<E | SqlError.SqlError, never>({
