@@ -5,7 +5,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import type { Backend, Contention } from "../../statements/backend.ts"
-import { Conflict } from "../../statements/openTransaction.ts"
+import { Conflict, waveFailed } from "../../statements/openTransaction.ts"
 import type { ClientTransaction } from "./clientTransaction.ts"
 
 /** One attempt of a transaction. */
@@ -53,18 +53,25 @@ const backoff = (attempts: number) =>
  */
 export const make = (times: number, client: string, release?: Backend["release"]) => {
   let count = 0
-  const run = <A, E, R>(transaction: Effect.Effect<A, E, R>, contention: Contention): Effect.Effect<A, E, R> =>
+  const run = <A, E, R>(
+    transaction: Effect.Effect<A, E, R>,
+    contention: Contention,
+    limit: number
+  ): Effect.Effect<A, E, R> =>
     Effect.uninterruptibleMask((restore) => {
       const attempt: Attempt = { hasStarted: false, contention, restore }
       const attempted = Effect.provideService(restore(transaction), CurrentAttempt, attempt)
       return Effect.catchCause(attempted, (cause) => {
-        const isConflict = attempt.transaction?.state.end instanceof Conflict
-        const isLast = attempt.isLast === true || contention.conflicts >= times
+        const end = attempt.transaction?.state.end
+        const isConflict = end instanceof Conflict
+        const isLast = attempt.isLast === true || contention.conflicts >= limit
         if (!isConflict || isLast || Cause.hasInterrupts(cause)) return Effect.failCause(cause)
         const earlier = contention.conflicts++
         // Other writers wait for a transaction that has a reservation, so it must not back off.
         const delay = backoff(contention.lease === undefined ? earlier : 0)
-        return restore(Effect.andThen(delay, run(transaction, contention)))
+        // Only a first attempt runs in a wave, where it can fail because of its neighbors.
+        const next = end.statement === waveFailed ? times + 1 : limit
+        return restore(Effect.andThen(delay, run(transaction, contention, next)))
       })
     })
   return <A, E, R>(transaction: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
@@ -74,6 +81,6 @@ export const make = (times: number, client: string, release?: Backend["release"]
         conflicts: 0,
         takesTurns: times > 0
       }
-      return Effect.onExitPrimitive(run(transaction, contention), () => release?.(contention))
+      return Effect.onExitPrimitive(run(transaction, contention, times), () => release?.(contention))
     })
 }

@@ -27,6 +27,11 @@ export class CommitChain {
     this.#fence = fence
   }
 
+  /** The number of commits in flight. */
+  get length(): number {
+    return this.#inFlight.size
+  }
+
   /** Proposes the waiting commits before it returns. */
   flush(): void {
     const batch = this.#batch
@@ -67,10 +72,10 @@ export class CommitChain {
   }
 
   /** Commits at the next `flush`. `onQueued` runs once the commit has its place. */
-  commitInOrder(transaction: Transaction, onQueued: () => void): ReturnType<Backend["commit"]> {
+  commitInOrder(transaction: Transaction, onQueued?: () => void): ReturnType<Backend["commit"]> {
     const committed = this.#commit(transaction, () => {
       transaction.isOrdered = true
-      onQueued()
+      onQueued?.()
       return this.#batch.whenOpen(Effect.suspend(() => this.#backend.commit(transaction)))
     })
     // A yield before the proposal would let a later commit or the release overtake it.

@@ -39,8 +39,13 @@ export class HotStatements {
     const step = steps.find((each) => describeStatement(each) === statement)
     if (step === undefined || targetOf(step.sql) === "" && (last ?? step).at - step.at > maxBody) return
     if (contention.conflicts === 0 && !this.#willRepeat(step, base)) return
+    this.heat(step)
+  }
+
+  /** Gives a statement the turns of a repeated conflict. */
+  heat(request: Request): void {
     if (Math.max(this.#turns.size, this.#scores.size) >= maxStatements) this.clear()
-    const key = this.#blame(step)
+    const key = this.#blame(request)
     this.#turns.set(key, Math.min(maxTurns, (this.#turns.get(key) ?? 0) + perConflict))
   }
 

@@ -10,13 +10,13 @@ import { HotStatements } from "./hotStatements.ts"
 import { type ReservationQueue, Strength } from "./reservationQueue.ts"
 
 /** A turn admits transactions for one tick, and delays a commit by at most one tick. In milliseconds. */
-const tick = 25
+export const tick = 25
 
 /** A holder that needs no guarantee loses the turn after this many ticks without a request, or in total. */
 const maxIdleTicks = 4
 const maxHeldTicks = 40
 
-/** Bounds the commits that a statement may have to replay. */
+/** Bounds a turn's holders, and the commits in flight that a statement may have to replay. */
 const maxHolders = 64
 
 interface Log {
@@ -28,9 +28,9 @@ interface Log {
 }
 
 interface Claim {
-  /** The name of the transaction. */
-  readonly name: string
-  readonly isRemote: boolean
+  /** The name of the transaction or wave. */
+  name: string
+  isRemote: boolean
   strength: Strength
   readonly granted: Latch.Latch
   readonly left: Latch.Latch
@@ -122,6 +122,15 @@ export class Turns {
     return true
   }
 
+  /** Gives the turn to another holder, if `from` holds it. */
+  handOver(from: string, to: string, isRemote: boolean): void {
+    const turn = this.heldBy(from)
+    if (turn?.holder === undefined) return
+    turn.holder.name = to
+    turn.holder.isRemote = isRemote
+    this.#queue.setHolder(turn.name, to)
+  }
+
   /** Takes turns whenever transactions wait. `prefix` is unique in the cluster. */
   run(prefix: string): Effect.Effect<never> {
     let count = 0
@@ -152,7 +161,7 @@ export class Turns {
       const [claim] = this.#waiting.values()
       // While no other writer has to wait, serve at least the transactions that waited for this turn.
       const isOver = turn.hasTicked && (count >= owed || this.#queue.excludesWriters)
-      if (claim === undefined || claim.strength > turn.strength || isOver) return
+      if (claim === undefined || claim.strength > turn.strength || isOver || turn.chain.length >= maxHolders) return
       turn.holder = claim
       this.#queue.setHolder(turn.name, claim.name)
       this.#wake(claim.name)
