@@ -11,7 +11,7 @@ export type State =
   /** It has asked to commit, and waits for the earlier seats. */
   | "Ready"
   /** It has a request that the wave cannot serve, and gets the turn for itself after the earlier seats. */
-  | "Heir"
+  | "Successor"
   /** Its commit has its place in the turn. */
   | "Committing"
   /** It continues as an ordinary transaction. */
@@ -21,9 +21,9 @@ export type State =
 
 const rules: Readonly<Record<State, { readonly waits: boolean; readonly next: ReadonlyArray<State> }>> = {
   Waiting: { waits: true, next: ["Running", "Alone"] },
-  Running: { waits: false, next: ["Ready", "Heir", "Alone", "Doomed"] },
+  Running: { waits: false, next: ["Ready", "Successor", "Alone", "Doomed"] },
   Ready: { waits: true, next: ["Committing", "Alone", "Doomed"] },
-  Heir: { waits: true, next: ["Alone", "Doomed"] },
+  Successor: { waits: true, next: ["Alone", "Doomed"] },
   Committing: { waits: false, next: [] },
   Alone: { waits: false, next: [] },
   Doomed: { waits: false, next: [] }

@@ -3,13 +3,16 @@ import * as Latch from "effect/Latch"
 import { Seat } from "./seat.ts"
 
 export class Wave {
-  /** The seats that are waiting, running, ready or the heir, in the order of their keys. An heir is the last one. */
+  /**
+   * The seats that are waiting, running, ready or the successor, in the order of their keys. A successor is the last
+   * one.
+   */
   readonly #seats: Array<Seat> = []
   readonly #isSettled = Latch.makeUnsafe()
   /** Waits until no seat is running. */
   readonly settled = this.#isSettled.await
   readonly #onShrink: () => void
-  /** Whether a transaction has lost its attempt because of the wave. */
+  /** Whether the wave has cost a transaction its attempt, or has lost its turn. */
   isBroken = false
 
   /** `onShrink` runs when the writes of a seat stop being part of the wave. */
@@ -38,9 +41,9 @@ export class Wave {
     this.#settle()
   }
 
-  /** The later seats are doomed, because the heir may write more, or never commit. */
+  /** The later seats are doomed, because the successor may write more, or never commit. */
   askForTurn(seat: Seat): void {
-    Seat.move([seat], "Heir")
+    Seat.move([seat], "Successor")
     this.#doom(this.#take(this.#seats.indexOf(seat) + 1))
   }
 
@@ -63,11 +66,10 @@ export class Wave {
     if (end !== 0) Seat.move(this.#take(0, end < 0 ? Infinity : end), "Committing")
   }
 
-  /** Of the seats that have a key, only the first can still commit. */
+  /** The remaining seats continue alone, where validation decides whether their keys hold. */
   end(): void {
-    const seats = this.#take(0)
-    if (seats[0]?.state !== "Waiting") this.#doom(seats.splice(1))
-    Seat.move(seats, "Alone")
+    this.isBroken ||= this.isRunning
+    Seat.move(this.#take(0), "Alone")
   }
 
   #take(start: number, count = Infinity): Array<Seat> {
@@ -82,6 +84,6 @@ export class Wave {
   }
 
   #settle(): void {
-    if (this.#seats.every(({ state }) => state === "Ready" || state === "Heir")) this.#isSettled.openUnsafe()
+    if (this.#seats.every(({ state }) => state === "Ready" || state === "Successor")) this.#isSettled.openUnsafe()
   }
 }

@@ -70,9 +70,9 @@ export class WaveTurn {
     // A single transaction needs no wave, and simply gets the turn.
     if (size > 1 && this.holdsTurn) yield* this.#serve()
     for (const { transaction } of wave.seats) transaction.strength = Strength.advisory
-    const [heir] = wave.seats
-    if (heir === undefined) turns.leave(name)
-    else turns.handOver(name, heir.contention.name, heir.transaction.isRemote)
+    const [successor] = wave.seats
+    if (successor === undefined) turns.leave(name)
+    else turns.handOver(name, successor.contention.name, successor.transaction.isRemote)
     wave.end()
     if (wave.isBroken) this.#policy.onBroken(size)
     else this.#policy.onWhole()
@@ -133,7 +133,7 @@ export class WaveTurn {
     return this.#stepOutOnError(seat, seat.state === "Waiting" ? withoutYield(next) : next)
   }
 
-  /** The heir's check waits for the earlier commits, so an error of the application does not cause a retry. */
+  /** The successor's check waits for the earlier commits, so an error of the application does not cause a retry. */
   check(seat: Seat, check: ReturnType<Backend["check"]>): ReturnType<Backend["check"]> {
     if (seat.state === "Running") this.#wave.askForTurn(seat)
     return this.#stepOutOnError(seat, Effect.andThen(seat.wait, () => this.#alone(seat, () => check)))

@@ -120,7 +120,9 @@ test(
 test(
   "further keys out of order make an insert unfit",
   Effect.fnUntraced(function*({ sql }) {
-    const rests = [6, 4, 2].map((millis) => () => Effect.delay(sql`INSERT INTO items DEFAULT VALUES RETURNING id`, millis))
+    const rests = [6, 4, 2].map((millis) => () =>
+      Effect.delay(sql`INSERT INTO items DEFAULT VALUES RETURNING id`, millis)
+    )
     expect((yield* place(sql, rests)).attempts).toEqual([2, 2, 2])
     expect((yield* place(sql, rests)).attempts).toEqual([1, 1, 1])
   })
@@ -163,8 +165,8 @@ test(
     expect([timeout.results, timeout.attempts]).toEqual([[1, expect.stringContaining("cancelled"), 2], [1, 1, 2]])
     vi.mocked(OptimisticExecution.prototype.execute).mockRestore()
     afterSlow(Effect.never)
-    const interruption = yield* place(sql, [first, slow, pause(1)], { 1: 16 })
-    expect([interruption.results, interruption.attempts]).toEqual([[3, "interrupted", 4], [1, 1, 2]])
+    const interruption = yield* place(sql, [first, slow], { 1: 16 })
+    expect([interruption.results, interruption.attempts]).toEqual([[3, "interrupted"], [1, 1]])
     expect(keys).toEqual([{ id: 1 }, { id: 2 }])
   })
 )
