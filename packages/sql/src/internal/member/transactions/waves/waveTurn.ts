@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { PreventSchedulerYield } from "effect/Scheduler"
 import type { Backend, Contention, Transaction } from "../../../statements/backend.ts"
 import { Conflict, describeStatement, waveFailed } from "../../../statements/openTransaction.ts"
-import { isBlindWrite } from "../../../statements/parsing/blindWrite.ts"
+import { isBlindInsert, isBlindWrite } from "../../../statements/parsing/blindWrite.ts"
 import type { Reply, Request, Step } from "../../../statements/protocol/statement.ts"
 import { Strength } from "../reservationQueue.ts"
 import { tick, type Turns } from "../turns.ts"
@@ -75,7 +75,7 @@ export class WaveTurn {
     else turns.handOver(name, successor.contention.name, successor.transaction.isRemote)
     wave.end()
     if (wave.isBroken) this.#policy.onBroken(size)
-    else this.#policy.onWhole()
+    else this.#policy.onWhole(size)
     yield* this.#shared.forgetOutdated
   })
 
@@ -189,7 +189,9 @@ export class WaveTurn {
     if (seat === undefined || first === undefined) return
     // The seats are retried together, so they would conflict with each other next.
     this.#host.turns.hot.heat(first)
-    // Only the first writes are certain to run in the order of the commits.
-    if (!isCause(first)) this.#policy.onUnfit(seat.insert)
+    // Only the first inserts are certain to run in the order of the commits.
+    if (!isCause(first) && seat.writes.some((step) => isCause(step) && isBlindInsert(step.sql))) {
+      this.#policy.onUnfit(seat.insert)
+    }
   }
 }

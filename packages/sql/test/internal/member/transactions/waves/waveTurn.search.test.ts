@@ -204,9 +204,13 @@ test(
   })
 )
 
-it("an unfit insert later tries a wave of two", () => {
+it("an unfit insert tries a wave of two again, later after each failure", () => {
   const policy = new WavePolicy()
-  policy.onUnfit("a")
-  const admitted = Array.from({ length: 2000 }, () => policy.admits("a"))
-  expect([admitted.indexOf(true), admitted.lastIndexOf(false), policy.size]).toEqual([1024, 1023, 2])
+  const runsAlone = () => {
+    policy.onUnfit("a")
+    return Array.from({ length: 2000 }, () => policy.admits("a")).indexOf(true)
+  }
+  expect([runsAlone(), runsAlone(), runsAlone(), runsAlone(), policy.size]).toEqual([16, 128, 1024, 1024, 2])
+  policy.onWhole(2)
+  expect(runsAlone()).toBe(512)
 })
