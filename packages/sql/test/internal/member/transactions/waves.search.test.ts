@@ -84,7 +84,8 @@ class Shop {
     }
     const { name } = attempt
     if (yield* chance(0.1)) yield* run("SELECT count(*) FROM coupons")
-    const key = Number(yield* run("INSERT INTO orders (attempt) VALUES (?) RETURNING id", name))
+    // Each insert has its own text. Otherwise the members would learn to keep these unruly orders out of waves.
+    const key = Number(yield* run(`INSERT INTO orders (attempt) VALUES ('${name}') RETURNING id`))
     this.#sit(key, seat, attempt)
     yield* Effect.addFinalizer(() => Effect.sync(() => this.#seats.get(key) === seat && this.#seats.delete(key)))
     // The longer pause outlasts a turn.
