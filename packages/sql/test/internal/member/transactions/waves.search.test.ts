@@ -200,7 +200,7 @@ const search = Effect.fnUntraced(function*(cluster: Cluster) {
   })
 
   let [strikes, hits] = [yield* Random.nextIntBetween(0, 1), 0]
-  /** Every other strike comes a moment late, when the wave's commits may be on their way. */
+  /** Every other strike comes a moment late, when the wave's commits may be in flight. */
   const inWave = <E, R>(isWanted: (host: Host) => boolean, strike: (seat: Seat) => Effect.Effect<unknown, E, R>) =>
     shop.nextWave(isWanted).pipe(
       Effect.timeoutOrElse({ duration: "20 seconds", orElse: () => Effect.die(new Error("no wave has formed")) }),

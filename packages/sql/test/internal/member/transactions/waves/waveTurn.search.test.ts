@@ -204,13 +204,11 @@ test(
   })
 )
 
-it("an unfit insert tries a wave of two again, later after each failure", () => {
+it("an unfit insert runs alone 1,024 times, and then tries a wave of two", () => {
   const policy = new WavePolicy()
   const runsAlone = () => {
     policy.onUnfit("a")
     return Array.from({ length: 2000 }, () => policy.admits("a")).indexOf(true)
   }
-  expect([runsAlone(), runsAlone(), runsAlone(), runsAlone(), policy.size]).toEqual([16, 128, 1024, 1024, 2])
-  policy.onWhole(2)
-  expect(runsAlone()).toBe(512)
+  expect([runsAlone(), runsAlone(), policy.size]).toEqual([1024, 1024, 2])
 })
