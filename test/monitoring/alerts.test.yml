@@ -339,7 +339,7 @@ tests:
           - exp_labels: { severity: warning, job: app, kind: outbox, name: events }
             exp_annotations:
               summary: Every run of the outbox events has failed for 15 minutes
-              description: The log of its process has the cause. An outbox delivers nothing until its first item succeeds.
+              description: The log of its process has the cause. `Outbox.make` waits until its first item succeeds.
 
   - name: a new failure fires for an hour, also if it is the first of its series
     interval: 1m
