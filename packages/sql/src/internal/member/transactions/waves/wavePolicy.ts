@@ -3,12 +3,14 @@
 const firstSize = 16
 const maxSize = 64
 
-/** How often an unfit insert runs alone before it tries a wave again. A failed trial costs retries, so it is rare. */
-const runsAlone = 1024
+/** How often an unfit insert runs alone before it tries a wave again. Whole waves lower the count. */
+const minRunsAlone = 16
+const maxRunsAlone = 1024
 const maxUnfit = 1000
 
 export class WavePolicy {
   #size = firstSize
+  #runsAlone = maxRunsAlone
   /** The number of times that each unfit insert still runs alone. */
   readonly #unfit = new Map<string, number>()
 
@@ -16,7 +18,9 @@ export class WavePolicy {
     return this.#size
   }
 
-  onWhole(): void {
+  /** `size` is that of the whole wave. */
+  onWhole(size: number): void {
+    if (size > 1) this.#runsAlone = Math.max(minRunsAlone, this.#runsAlone / 2)
     this.#size = Math.min(maxSize, this.#size + 1)
   }
 
@@ -28,7 +32,8 @@ export class WavePolicy {
   onUnfit(insert: string): void {
     if (this.#unfit.has(insert)) return
     if (this.#unfit.size >= maxUnfit) this.#unfit.clear()
-    this.#unfit.set(insert, runsAlone)
+    this.#unfit.set(insert, this.#runsAlone)
+    this.#runsAlone = Math.min(maxRunsAlone, 8 * this.#runsAlone)
   }
 
   /** Whether an insert may join a wave. If not, this counts as one of its runs alone. */

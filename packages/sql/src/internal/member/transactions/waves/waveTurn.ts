@@ -75,7 +75,7 @@ export class WaveTurn {
     else turns.handOver(name, successor.contention.name, successor.transaction.isRemote)
     wave.end()
     if (wave.isBroken) this.#policy.onBroken(size)
-    else this.#policy.onWhole()
+    else this.#policy.onWhole(size)
     yield* this.#shared.forgetOutdated
   })
 

@@ -204,11 +204,13 @@ test(
   })
 )
 
-it("an unfit insert runs alone 1,024 times, and then tries a wave of two", () => {
+it("an unfit insert tries a wave of two again, sooner after whole waves", () => {
   const policy = new WavePolicy()
   const runsAlone = () => {
     policy.onUnfit("a")
     return Array.from({ length: 2000 }, () => policy.admits("a")).indexOf(true)
   }
   expect([runsAlone(), runsAlone(), policy.size]).toEqual([1024, 1024, 2])
+  for (let wave = 0; wave < 8; wave++) policy.onWhole(2)
+  expect([runsAlone(), runsAlone(), runsAlone()]).toEqual([16, 128, 1024])
 })
