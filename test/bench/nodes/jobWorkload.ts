@@ -23,7 +23,7 @@ export interface Queue<E> {
 /** A subject's queues. `grouped` runs one job of a group at a time. */
 export interface Queues<E> {
   readonly plain: Queue<E>
-  readonly grouped: Queue<E>
+  readonly grouped?: Queue<E>
 }
 
 export const groups = 1000
@@ -78,7 +78,10 @@ export const make = () => {
     const respond = Effect.fnUntraced(function*(line: string) {
       const [work = "", callers, milliseconds, profile] = line.split(" ")
       const [kind, queue] = [kindOf(work), work.startsWith(groupedPrefix) ? grouped : plain]
-      if (kind === "completed") return { operations: (yield* plain.completed) + (yield* grouped.completed) }
+      if (queue === undefined) return yield* Effect.die(`this subject cannot run ${work}`)
+      if (kind === "completed") {
+        return { operations: (yield* plain.completed) + (grouped === undefined ? 0 : yield* grouped.completed) }
+      }
       if (kind === "wake") yield* queue.wake
       if (kind === "wake" || kind === "starts") return { operations: starts.splice(0) }
       const run = offer(queue, kind, Number(callers), Number(milliseconds))

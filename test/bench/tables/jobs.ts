@@ -19,9 +19,11 @@ const figuresOf = ({ callers, cpuTime, p50, p99, perSecond, work }: Bursts.Total
   return [{ what, unit: "per second", value: perSecond }, { what, unit: "CPU µs", value: cpuTime }]
 }
 
-/** `--jobs grouped` measures only those. */
+/**
+ * `--jobs grouped` and `--jobs plain` measure only those. `--beside` a release without `Outbox.schema` needs `plain`.
+ */
 const selected = <S extends Bursts.Stage>({ flags }: Pick<Options, "flags">, stages: ReadonlyArray<S>) =>
-  stages.filter(({ work }) => flags["jobs"] !== "grouped" || work.startsWith(groupedPrefix))
+  stages.filter(({ work }) => flags["jobs"] !== (work.startsWith(groupedPrefix) ? "plain" : "grouped"))
 
 const plan = ({ flags, isQuick }: Options): Bursts.Plan => ({
   warmUps: selected({ flags }, [
@@ -47,9 +49,10 @@ const flags = { batch: "100", workers: "1", jobs: "all" }
 const sqlQueue = (name: string, idleQueues: number, settings: string): Subject => ({
   name,
   settings,
-  enter: ({ flags: { batch, workers }, nodes }, body) => {
+  enter: ({ flags: { batch, jobs, workers }, nodes }, body) => {
     const own = [Number(batch) * Number(workers), idleQueues].map(String)
-    return JobBursts.enter((nodeArgs) => Program.node(join(nodes, "jobs.ts"), [...nodeArgs, ...own]), [], body)
+    const program = join(nodes, jobs === "plain" ? "plainJobs.ts" : "jobs.ts")
+    return JobBursts.enter((nodeArgs) => Program.node(program, [...nodeArgs, ...own]), [], body)
   }
 })
 
