@@ -11,9 +11,11 @@ it.each([".", ...folders.map((folder) => `packages/${folder}`)])("%s has the ver
 })
 
 it("the changelog lists this version, and each archived release with its commit", () => {
-  const sections = readFileSync(join(root, "CHANGELOG.md"), "utf8").matchAll(/^## (.*)\n\n(?:Commit `(\w{7}))?/gm)
+  // A recent release has a section, and an earlier one a row.
+  const listed = readFileSync(join(root, "CHANGELOG.md"), "utf8")
+    .matchAll(/^(?:##|\|) (\d+\.\d+\.\d+)(?:(?:\n\nCommit| \|) `(\w{7}))?/gm)
   assert.deepStrictEqual(
-    [...sections].map(([, version, commit]) => [version, commit]),
+    [...listed].map(([, version, commit]) => [version, commit]),
     [[release, undefined], ...releases.map((commit) => [versions[commit], commit]).toReversed()]
   )
 })
