@@ -7,7 +7,7 @@ import * as HttpServerRequest from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
 import * as Predicate from "effect/Predicate"
-import { createHash } from "node:crypto"
+import { createHash, randomUUID, timingSafeEqual } from "node:crypto"
 import { createServer } from "node:http"
 import { Failure } from "../terminal/failure.ts"
 import * as Page from "./page.ts"
@@ -24,20 +24,20 @@ const headers = {
   refresh: String(Page.interval)
 }
 
-const hosts = ["127.0.0.1", "localhost"]
+const digestOf = (text: string) => createHash("sha256").update(text).digest()
 
-/** Whether the Host header is a loopback name. Guards against DNS rebinding. */
-const isLoopback = (host: string | undefined): boolean => hosts.includes((host ?? "").replace(/:\d+$/, ""))
-
-/** Serves the HTML that `read` returns. */
-export const route = (read: () => string) =>
+/** The token keeps out the machine's other users, and web pages that reach the port through DNS rebinding. */
+const route = (token: string, read: () => string) =>
   HttpRouter.add(
     "GET",
     "/",
-    Effect.map(HttpServerRequest.HttpServerRequest, (request) =>
-      isLoopback(request.headers["host"])
-        ? HttpServerResponse.text(read(), { contentType: "text/html; charset=utf-8", headers })
-        : HttpServerResponse.empty({ status: 403 }))
+    Effect.map(
+      HttpServerRequest.ParsedSearchParams,
+      (query) =>
+        timingSafeEqual(digestOf(String(query["token"])), digestOf(token))
+          ? HttpServerResponse.text(read(), { contentType: "text/html; charset=utf-8", headers })
+          : HttpServerResponse.text("Open the whole URL that `effect-raft dashboard` has printed.", { status: 403 })
+    )
   )
 
 const describeListenError = (port: number, cause: unknown): string =>
@@ -45,10 +45,13 @@ const describeListenError = (port: number, cause: unknown): string =>
     ? `127.0.0.1:${port} is in use. Choose another --port`
     : `Cannot listen on 127.0.0.1:${port}: ${Realms.messageOf(cause)}`
 
-/** Serves the HTML that `read` returns on the loopback interface, until the scope closes. */
-export const listen = (port: number, read: () => string) =>
-  HttpRouter.serve(route(read), { disableLogger: true, disableListenLog: true }).pipe(
+/** Serves the HTML that `read` returns on the loopback interface, until the scope closes. Returns its secret URL. */
+export const listen = (port: number, read: () => string) => {
+  const token = randomUUID()
+  return HttpRouter.serve(route(token, read), { disableLogger: true, disableListenLog: true }).pipe(
     Layer.provide(NodeHttpServer.layer(createServer, { host: "127.0.0.1", port, gracefulShutdownTimeout: 0 })),
     Layer.build,
+    Effect.as(`http://127.0.0.1:${port}/?token=${token}`),
     Effect.mapError(({ cause }) => new Failure({ code: 2, sentence: describeListenError(port, cause) }))
   )
+}

@@ -1,11 +1,9 @@
 /** Tests the cluster dashboard. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { HttpRouter } from "effect/http"
 import { TestConsole } from "effect/testing"
 import { freePorts } from "../../../../../test/fixtures/freePorts.ts"
 import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
-import * as Listener from "../../../src/internal/dashboard/listener.ts"
 import * as Page from "../../../src/internal/dashboard/page.ts"
 import * as PageServer from "../../../src/internal/dashboard/pageServer.ts"
 import * as Timeline from "../../../src/internal/dashboard/timeline.ts"
@@ -146,25 +144,6 @@ describe("effect-raft dashboard", () => {
     assert.include(page, "30 entries/s")
   })
 
-  it("serves only GET / with a loopback Host header", async () => {
-    const { dispose, handler } = HttpRouter.toWebHandler(Listener.route(() => "<p>the page</p>"), {
-      disableLogger: true
-    })
-    const request = async (host: string, path = "/", method = "GET") =>
-      handler(new Request(`http://x${path}`, { method, headers: { host } }))
-    for (const host of ["127.0.0.1:7180", "localhost:7180", "localhost"]) {
-      const response = await request(host)
-      assert.deepStrictEqual([response.status, await response.text()], [200, "<p>the page</p>"])
-      assert.match(response.headers.get("content-security-policy") ?? "", /^default-src 'none'; style-src 'sha256-/)
-    }
-    for (const host of ["evil.example", "localhost.evil.example", "127.0.0.1.evil.example:7180", "", "10.0.0.1"]) {
-      assert.strictEqual((await request(host)).status, 403, host)
-    }
-    assert.strictEqual((await request("localhost", "/", "POST")).status, 404)
-    assert.strictEqual((await request("localhost", "/other")).status, 404)
-    await dispose()
-  })
-
   it.effect("shows a running cluster before and after a member stops", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()
@@ -181,7 +160,7 @@ describe("effect-raft dashboard", () => {
       assert.include(after, `${other} was stopped`)
     })))
 
-  it.effect("listens on localhost, and fails if the port is in use", () =>
+  it.effect("serves the page only at the printed URL, and fails if the port is in use", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()
       const [port = 0] = yield* freePorts(1)
@@ -189,9 +168,22 @@ describe("effect-raft dashboard", () => {
       const lines = yield* TestNodes.until(
         Effect.map(TestConsole.logLines, (all) => Option.liftPredicate(all, (all) => all.length > 0))
       )
-      assert.deepStrictEqual(lines, [`Serving the dashboard at http://127.0.0.1:${port} (Ctrl-C to stop)`])
-      const page = yield* Effect.promise(async () => (await fetch(`http://127.0.0.1:${port}`)).text())
-      assert.include(page, "Healthy")
+      const origin = `http://127.0.0.1:${port}`
+      const request = (url: string, method = "GET") =>
+        Effect.promise(async () => {
+          const response = await fetch(url, { method })
+          return { status: response.status, headers: response.headers, text: await response.text() }
+        })
+      for (const url of [origin, `${origin}/?token=`, `${origin}/?token=${crypto.randomUUID()}`]) {
+        const { status, text } = yield* request(url)
+        assert.deepStrictEqual([status, text], [403, "Open the whole URL that `effect-raft dashboard` has printed."])
+      }
+      const [, url = ""] = /^Serving the dashboard at (\S+) \(Ctrl-C to stop\)$/.exec(lines.join("\n")) ?? []
+      assert.include(url, `${origin}/?token=`)
+      const { headers, text } = yield* request(url)
+      assert.include(text, "Healthy")
+      assert.match(headers.get("content-security-policy") ?? "", /^default-src 'none'; style-src 'sha256-/)
+      assert.strictEqual((yield* request(url, "POST")).status, 404)
 
       const { code, err } = yield* cluster.effectRaft("dashboard", "--port", `${port}`)
       assert.deepStrictEqual([code, err], [2, `127.0.0.1:${port} is in use. Choose another --port`])
