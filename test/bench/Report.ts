@@ -1,6 +1,7 @@
 /** Generates `docs/performance.md` from the results in `docs/performance`. */
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { largeRun } from "./largeRun.ts"
 import { type Cells, comparison, figures, floorsOf, meaningOf, type Results, roundsOf } from "./Results.ts"
 import { ours } from "./Statistics.ts"
 
@@ -72,7 +73,8 @@ export const print = (all: ReadonlyArray<Results>): string =>
     + "Its parentheses give the lowest and the highest ratio. "
     + "Add `--quick` to a table's command for one short round on your machine. Contributors: see the "
     + "[performance notes](./internals/performance-notes.md).",
-    ...all.map(section)
+    ...all.map(section),
+    largeRun
   ].map((part) => `${part}\n`).join("\n")
 
 const fileOf = (folder: string, table: string): string => join(folder, `${table}.json`)

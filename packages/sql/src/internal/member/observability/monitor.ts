@@ -18,6 +18,18 @@ export interface Options {
   /**
    * A statement that takes at least this long is written to the slow-statement log, without its values. `Infinity`
    * turns the log off. Default: 1 second.
+   *
+   * A line's `outcome` is `ok`, `conflict`, `timeout`, `error` or `interrupted`.
+   *
+   * - Values are redacted. Parameters, comments and error messages are omitted, and each literal becomes `?`. Table and
+   *   column names remain, and any text in double quotes counts as a name.
+   * - Some statements are logged only as an outline, such as `SELECT … FROM orders …`, because a value in them could be
+   *   mistaken for a name and escape redaction. This applies to schema changes, pragmas, and statements that end in a
+   *   conflict, an error or an interruption.
+   * - A batch or a commit is logged as its first statement. For a commit, that statement is always an outline.
+   * - A statement is cut at 256 characters, and its control characters are replaced.
+   * - A member logs at most 20 statements per minute, and then one line that counts the omitted statements and shows
+   *   the slowest.
    */
   readonly slowStatementThreshold?: Duration.Input | undefined
 }

@@ -8,11 +8,19 @@ export interface Options {
    * How long a mistake can be undone with point-in-time recovery. The node archives older snapshots and log entries for
    * at least this long, unless `maxArchiveBytes` or the free disk space is exceeded. 0 deletes the archive. Default: 24
    * hours.
+   *
+   * Only the node's running time counts, so downtime and clock steps expire nothing. Recovery also uses what
+   * `entriesKept`, `maxKeptBytes` and `snapshotsKept` retain.
    */
   readonly recoveryWindow?: Duration.Input | undefined
   /**
-   * The disk budget for `recoveryWindow`. The previous snapshot and the entries after it are kept even if they are
-   * larger. Default: 2 GiB or 8 times the largest archived snapshot, whichever is more.
+   * The disk budget for `recoveryWindow`.
+   *
+   * The previous snapshot and the entries after it are kept even if they are larger. Default: 2 GiB or 8 times the
+   * largest archived snapshot, whichever is more.
+   *
+   * Above the budget, or above 4,096 files, the node deletes its oldest history. The archive exceeds its budget while a
+   * snapshot adds to it.
    */
   readonly maxArchiveBytes?: number | undefined
 }
