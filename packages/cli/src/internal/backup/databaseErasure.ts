@@ -1,4 +1,8 @@
-/** The stage of an erasure that rewrites the SQL database, because every snapshot is a copy of that file. */
+/**
+ * The stage of an erasure that rewrites the SQL database, because every snapshot is a copy of that file. It rebuilds
+ * the full-text indexes and the R*Tree tables, empties imported samples such as `sqlite_stat4`, drops the stored
+ * results of remote writes, and runs `VACUUM`.
+ */
 import type * as SqlOperator from "@effect-raft/sql/SqlOperator"
 import * as Effect from "effect/Effect"
 import type { Cluster } from "../connection/connect.ts"

@@ -3,7 +3,8 @@
  *
  * `dns.lookup` cannot be cancelled, and libuv runs lookups on half of its threads, which is two by default. If every
  * dial that times out left its lookup behind, one slow name would fill the queue of the whole process. Dials therefore
- * share the pending lookup of a name, and the names whose last lookup failed slowly take turns on one thread.
+ * share the pending lookup of a name, and the names whose last lookup failed slowly take turns on one thread. So if
+ * two absent members have slow names and one of them returns, its lookup can wait up to a minute for that of the other.
  *
  * No result is kept: a dial that starts after a lookup has ended starts another.
  */
