@@ -310,6 +310,21 @@ importers:
         specifier: workspace:^
         version: link:../../packages/raft
 
+  examples/upgrades:
+    devDependencies:
+      '@effect-raft/node':
+        specifier: workspace:^
+        version: link:../../packages/node
+      '@effect-raft/testing':
+        specifier: workspace:^
+        version: link:../../packages/testing
+      effect:
+        specifier: 4.2.1
+        version: 4.2.1
+      effect-raft:
+        specifier: workspace:^
+        version: link:../../packages/raft
+
   examples/webhooks:
     dependencies:
       '@effect-raft/node':

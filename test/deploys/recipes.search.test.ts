@@ -1,6 +1,6 @@
 /**
  * Rehearses each deploy of the guide's recipes, and rolls it out on three members under load. The services are those
- * on the pages, whose own tests `guide.package.test.ts` runs.
+ * on the page of edits, and in the examples that the recipes link to.
  */
 import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, it } from "@effect/vitest"
@@ -90,7 +90,7 @@ const recipes: Readonly<Record<string, Recipe>> = {
       Cleaned: edit({ title: "Lamp" })
     },
     deploys: [...inStages("Shop"), cleanup],
-    deletes: [/, previous: .*\] \}(?= \}\)$)/m, /, name: Schema.optionalKey\(Schema.String\)/]
+    deletes: [/, previous: .*\] \}(?= \}$)/m, /, name: Schema.optionalKey\(Schema.String\)/]
   },
   "Rename an enum value in replies": {
     callers: { Before: sale("done"), Both: sale("done", "sold"), Shop: sale("done", "sold"), Cleaned: sale("sold") },
@@ -101,20 +101,26 @@ const recipes: Readonly<Record<string, Recipe>> = {
 
 const root = join(import.meta.dirname, "../..")
 
+/** A section's text, or that of the example which it links to. */
+const sourceOf = (section: string): string => {
+  const [example] = /examples\/upgrades\/test\/[\w.]+/.exec(section) ?? []
+  return example === undefined ? section : readFileSync(join(root, example), "utf8")
+}
+
 /** The programs of the upgrade pages by their headings, each without its tests. */
 const programs = new Map(
   ["edits.md", "upgrade-recipes.md"]
     .flatMap((page) => readFileSync(join(root, "docs/guide", page), "utf8").split(/^#+ /m))
     .flatMap((section) => {
-      const [, heading, program] = /^(.*?)\n.*?^```ts\n(.*?)^ReleaseTest\.suite/ms.exec(section) ?? []
-      return heading === undefined || program === undefined ? [] : [[heading, program] as const]
+      const [program] = /^import .*?(?=^ReleaseTest\.suite)/ms.exec(sourceOf(section)) ?? []
+      return program === undefined ? [] : [[section.slice(0, section.indexOf("\n")), program] as const]
     })
 )
 
-/** Imports a program's classes. The file is inside the project, so that it finds the workspace's packages. */
+/** Imports a program's classes. The file is as deep inside the project as the examples, so its imports resolve. */
 const load = async (program: string): Promise<Versions> => {
-  mkdirSync(join(root, "results"), { recursive: true })
-  using folder = mkdtempDisposableSync(join(root, "results/recipe-"))
+  mkdirSync(join(root, "results/recipes"), { recursive: true })
+  using folder = mkdtempDisposableSync(join(root, "results/recipes/program-"))
   const file = join(folder.path, "recipe.ts")
   writeFileSync(file, program.replaceAll(/^class /gm, "export class "))
   return await import(file)
