@@ -310,6 +310,25 @@ importers:
         specifier: workspace:^
         version: link:../../packages/raft
 
+  examples/store:
+    dependencies:
+      '@effect-raft/node':
+        specifier: workspace:^
+        version: link:../../packages/node
+      effect:
+        specifier: 4.2.1
+        version: 4.2.1
+      effect-raft:
+        specifier: workspace:^
+        version: link:../../packages/raft
+    devDependencies:
+      '@effect-raft/testing':
+        specifier: workspace:^
+        version: link:../../packages/testing
+      '@effect/platform-node':
+        specifier: 4.2.1
+        version: 4.2.1(effect@4.2.1)(redis@6.3.1(@opentelemetry/api@1.10.0))
+
   examples/upgrades:
     devDependencies:
       '@effect-raft/node':

@@ -74,6 +74,8 @@ const runNode = async (
 describe("the guide", () => {
   const pages = [
     "README.md",
+    "docs/internals/raft-by-this-code.md",
+    "docs/internals/record-and-replay.md",
     ...readdirSync(new URL("docs/guide/", root)).filter((page) => page.endsWith(".md")).map((page) =>
       `docs/guide/${page}`
     )

@@ -1,4 +1,4 @@
-/** The store of `docs/guide/state-machine-on-disk.md`, on the installed tarballs. */
+/** The store of `examples/store`, on the installed tarballs. */
 import { assert, it } from "@effect/vitest"
 import { Console, Effect, Fiber } from "effect"
 import { globSync, renameSync, rmSync } from "node:fs"
@@ -75,7 +75,7 @@ const leaderOf = (members: Members) => {
 
 const filesSetAside = ({ folder }: Member) => globSync(join(folder, "data/raft/store.db.aside-*"))
 
-it.live("the store compiles, and passes the guide's suite", () =>
+it.live("the store compiles, and passes its suite", () =>
   Effect.gen(function*() {
     const directory = yield* StoreCluster.project
     Application.write(directory, Application.strictProject)

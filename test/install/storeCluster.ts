@@ -1,15 +1,13 @@
-/** Runs the store of `docs/guide/state-machine-on-disk.md` in processes, on the installed tarballs. */
-import { assert } from "@effect/vitest"
+/** Runs the store of `examples/store` in processes, on the installed tarballs. */
 import { Effect } from "effect"
-import { readFileSync } from "node:fs"
+import { cpSync } from "node:fs"
 import { join } from "node:path"
-import { projectFileOf } from "../guide/snippets.ts"
 import { root } from "../released/Release.ts"
 import * as Application from "../stacks/Application.ts"
 import * as Installation from "./Installation.ts"
 import * as ProcessCluster from "./ProcessCluster.ts"
 
-/** Serves the guide's node over HTTP, once the node is ready. */
+/** Serves the example's node over HTTP, once the node is ready. */
 const main = `
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect, Exit } from "effect"
@@ -34,12 +32,10 @@ Raft.Raft.use((raft) => {
 }).pipe(Effect.provide(node), NodeRuntime.runMain)
 `
 
-/** A new application with the files of the page. */
+/** A new application with the files of the example. */
 export const project = Effect.map(Installation.application, (directory) => {
-  const page = readFileSync(join(root, "docs/guide/state-machine-on-disk.md"), "utf8")
-  for (const [, block = ""] of page.matchAll(/^```ts\n(.*?)^```$/gms)) {
-    Application.write(directory, { [projectFileOf(block) ?? assert.fail(`no file name in ${block}`)]: block })
-  }
+  cpSync(join(root, "examples/store/src"), join(directory, "src"), { recursive: true })
+  cpSync(join(root, "examples/store/test/store.system.test.ts"), join(directory, "src/Store.test.ts"))
   Application.write(directory, { "main.js": main })
   return directory
 })
