@@ -51,7 +51,7 @@ it.live(
       const before = yield* Effect.forEach(ids, nodes.start, { concurrency: 3 })
       yield* before[0]!.sql`CREATE TABLE t (n)`
       const { index, message } = yield* poison(before, `INSERT INTO t ${endlessIf("? <> ''")}`, "secret")
-      assert.include(message, "INSERT INTO t WITH RECURSIVE")
+      assert.include(message, "INSERT INTO t …")
       assert.notInclude(message, "secret")
       yield* Effect.forEach(before, ({ stop }) => stop, { concurrency: 3 })
 

@@ -34,6 +34,14 @@ it("a slow entry is decoded only once it is stuck", () => {
   assert.deepStrictEqual([stuck.current()?.isStuckAfter?.(29_999), stuck.statements], [false, []])
   assert.lengthOf(decode.mock.calls, 0)
   stuck.onProgress(1, 1, 30_000)
-  assert.deepStrictEqual([stuck.current()?.description, stuck.statements], [insert.sql, [insert.sql]])
+  assert.deepStrictEqual([stuck.current()?.description, stuck.statements], ["INSERT INTO t …", [insert.sql]])
   assert.lengthOf(decode.mock.calls, 1)
+})
+
+it("the alarm of a stuck entry quotes no literal", () => {
+  const payload = Codec.encodeV2(command(request("UPDATE users SET mail = 'ann@example.com'"), insert))
+  const batch = batchOf([{ position: { term: 1, index: 1 }, payload }])
+  const stuck = new StuckApply({ batchOf: () => batch, restartDuring: () => {} }, 30_000)
+  stuck.onProgress(1, 1, 30_000)
+  assert.strictEqual(stuck.current()?.description, "UPDATE users …, or another in its transaction")
 })
