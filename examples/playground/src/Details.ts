@@ -1,8 +1,9 @@
 /** The details panel: a node's state, the engine's explanation of that state, and buttons that act on the node. */
-import { Describe, Explain, Log, Membership, type State } from "effect-raft/engine"
-import { type Figure, roleOf } from "./Diagram.ts"
-import { button, html } from "./Html.ts"
-import type { Cluster, Node } from "./Story.ts"
+import { Log, Membership } from "effect-raft/engine"
+import type { Figure } from "./Diagram.ts"
+import { button, html, keepingFocus } from "./Html.ts"
+import { type Cluster, figureOf, type Node } from "./Story.ts"
+import * as Summary from "./Summary.ts"
 
 type Act = (command: string) => void
 
@@ -50,17 +51,18 @@ export const switchLink = ({ cut }: Cluster, one: string, other: string): string
 const links = ({ id }: Node, cluster: Cluster, act: Act): ReadonlyArray<HTMLButtonElement> => [
   ...[...cluster.nodes.keys()].filter((other) => other !== id).map((other) => {
     const command = switchLink(cluster, id, other)
-    return button(`${command.startsWith("cut") ? "Cut" : "Heal"} the link to ${other}`, () => act(command))
+    const label = `${command.startsWith("cut") ? "Cut" : "Heal"} the link to ${other}`
+    return button(label, () => act(command), { "data-key": `link ${other}` })
   }),
   button("Cut all links", () => act(`isolate ${id}`)),
   ...cluster.cut.size > 0 ? [button("Heal all links in the cluster", () => act("heal"))] : []
 ]
 
 const faults = ({ id, isDiskSlow }: Node, act: Act): ReadonlyArray<HTMLButtonElement> => [
-  button("Crash", () => act(`crash ${id}`)),
+  button("Crash", () => act(`crash ${id}`), { "data-key": "power" }),
   isDiskSlow
-    ? button("Make its disk fast", () => act(`disk ${id} fast`))
-    : button("Make its disk slow", () => act(`disk ${id} slow`)),
+    ? button("Make its disk fast", () => act(`disk ${id} fast`), { "data-key": "disk" })
+    : button("Make its disk slow", () => act(`disk ${id} slow`), { "data-key": "disk" }),
   ...isDiskSlow ? [button("Finish its writes", () => act(`persist ${id}`))] : []
 ]
 
@@ -73,7 +75,7 @@ const actions = (node: Node, cluster: Cluster, act: Act): ReadonlyArray<HTMLElem
   const { id, isUp } = node
   if (!isUp) {
     return group("Node", [
-      button("Restart", () => act(`restart ${id}`)),
+      button("Restart", () => act(`restart ${id}`), { "data-key": "power" }),
       button("Restart with an empty disk", () => act(`wipe ${id}`))
     ])
   }
@@ -90,48 +92,23 @@ const actions = (node: Node, cluster: Cluster, act: Act): ReadonlyArray<HTMLElem
   ]
 }
 
-const entries = (count: number): string => `${count} ${count === 1 ? "entry" : "entries"}`
-
-/** Describes a node's state. */
-const describe = (figure: Figure, state: State.State, now: number): ReadonlyArray<HTMLElement> => {
-  const { log, members, reasons } = Explain.explain({ ...state, now: Math.max(now, state.now) })
-  // If an entry is uncommitted, `reasons` already names the lagging members, so do not repeat them.
-  const lags = log.last > log.commit ?
-    [] :
-    members.filter(({ behind }) => behind > 0).map(({ behind, id }) => `${id} is ${entries(behind)} behind`)
-  const held = log.last < log.first ? "Its log is empty" : `Entries ${log.first} to ${log.last}`
+const summaryOf = (figure: Figure | undefined, now: number): ReadonlyArray<HTMLElement> => {
+  if (figure === undefined) return [html("p", {}, "Select a node to see its state.")]
+  const { overview, reasons, title } = Summary.of(figure, now)
   return [
-    html("h2", {}, `${figure.id}, ${roleOf(figure)}`),
-    html(
-      "p",
-      {},
-      `Members: ${
-        Describe.members(Log.membership(state.log)).replaceAll(",", ", ") || "none"
-      }. ${held}, committed up to ${log.commit}.`
-    ),
-    html("ul", {}, ...[...reasons, ...lags].map((reason) => html("li", {}, reason)))
+    html("h2", {}, title),
+    html("p", {}, overview),
+    html("ul", {}, ...reasons.map((reason) => html("li", {}, reason)))
   ]
 }
 
 /** Shows a node without actions. */
-export const show = (into: HTMLElement, figure: Figure | undefined, now: number): void => {
-  into.replaceChildren(
-    ...figure?.state === undefined
-      ? [
-        html(
-          "p",
-          {},
-          figure === undefined
-            ? "Select a node to see its state."
-            : `The journal does not contain the state of ${figure.id}.`
-        )
-      ]
-      : describe(figure, figure.state, now)
-  )
-}
+export const show = (into: HTMLElement, figure: Figure | undefined, now: number): void =>
+  into.replaceChildren(...summaryOf(figure, now))
 
-export const render = (into: HTMLElement, cluster: Cluster, id: string | undefined, act: Act): void => {
-  const node = id === undefined ? undefined : cluster.nodes.get(id)
-  show(into, node, cluster.now)
-  if (node !== undefined) into.append(...actions(node, cluster, act))
-}
+export const render = (into: HTMLElement, cluster: Cluster, id: string | undefined, act: Act): void =>
+  keepingFocus(into, () => {
+    const node = id === undefined ? undefined : cluster.nodes.get(id)
+    show(into, node && figureOf(node), cluster.now)
+    if (node !== undefined) into.append(...actions(node, cluster, act))
+  })

@@ -1,6 +1,7 @@
 /** Draws a cluster: nodes in a circle, the links between them, and a dot for each message in flight. */
+import type { Node } from "@effect-raft/testing/EngineCluster"
 import { Describe, Engine, Log, Membership, type Message, type State } from "effect-raft/engine"
-import { svg } from "./Html.ts"
+import { keepingFocus, svg } from "./Html.ts"
 import * as Names from "./Names.ts"
 
 interface Point {
@@ -8,12 +9,13 @@ interface Point {
   readonly y: number
 }
 
-/** A node to draw. If its state is unknown, only its ID is drawn. */
-export interface Figure {
-  readonly id: string
-  readonly isUp: boolean
-  readonly state: State.State | undefined
-}
+export type Disk = Node["stored"]
+
+/** A node to draw. A stopped node has only its disk, and a journal has only the IDs of its node's peers. */
+export type Figure =
+  | { readonly _tag: "Up"; readonly id: string; readonly state: State.State }
+  | { readonly _tag: "Down"; readonly id: string; readonly disk: Disk }
+  | { readonly _tag: "Unknown"; readonly id: string }
 
 /** A message in flight between two nodes. */
 export interface Flight {
@@ -50,22 +52,46 @@ const between = (from: Point, to: Point, fraction: number): Point => {
 }
 
 /** A node's displayed role. The Raft role is shown only for voters. */
-export const roleOf = ({ id, isUp, state }: Figure): string => {
-  if (!isUp) return "down"
-  if (state === undefined) return ""
+export const roleOf = (figure: Figure): string => {
+  if (figure._tag !== "Up") return figure._tag === "Down" ? "down" : ""
+  const { id, state } = figure
   const membership = Log.membership(state.log)
   if (!Membership.isMember(membership, id)) return "non-member"
   return Membership.isVoter(membership, id) ? Describe.role(state.role) : "learner"
 }
 
+/** A node's term and log, from its memory or its disk. */
+interface Contents {
+  readonly term: number
+  /** The last compacted entry. */
+  readonly boundary: number
+  readonly last: number
+  readonly commit: number
+  readonly termAt: (index: number) => number
+}
+
+const contentsOf = (figure: Figure): Contents | undefined => {
+  if (figure._tag === "Unknown") return undefined
+  if (figure._tag === "Down") {
+    const { boundary, entries, hardState: { term }, snapshot } = figure.disk
+    const termAt = (index: number) => entries[index - 1]?.term ?? 0
+    // A disk has no commit index, but a snapshot covers only committed entries.
+    return { term, boundary: boundary?.index ?? 0, last: entries.length, commit: snapshot?.index ?? 0, termAt }
+  }
+  const { commit, log, term } = figure.state
+  const termAt = (index: number) => {
+    const found = Log.termAt(log, index)
+    return typeof found === "number" ? found : 0
+  }
+  return { term, boundary: log.boundary.index, last: log.last, commit, termAt }
+}
+
 /** The last entries as squares, colored by term and filled if committed. */
-const logOf = ({ commit, log }: State.State): ReadonlyArray<SVGElement> => {
-  const first = Math.max(log.boundary.index + 1, log.last - 6)
-  const count = Math.max(0, log.last - first + 1)
+const logOf = ({ boundary, commit, last, termAt }: Contents): ReadonlyArray<SVGElement> => {
+  const first = Math.max(boundary + 1, last - 6)
+  const count = Math.max(0, last - first + 1)
   return Array.from({ length: count }, (_, i) => {
-    const index = first + i
-    const term = Log.termAt(log, index)
-    const kind = `entry term${typeof term === "number" ? term % 6 : 0}${index <= commit ? " committed" : ""}`
+    const kind = `entry term${termAt(first + i) % 6}${first + i <= commit ? " committed" : ""}`
     return svg("rect", { x: i * 10 - count * 5, y: size + 6, width: 8, height: 8, rx: 2, class: kind })
   })
 }
@@ -78,18 +104,18 @@ interface Appearance {
 }
 
 const draw = (figure: Figure, now: number, { at, isSelected, name }: Appearance): SVGElement => {
-  const { id, isUp, state } = figure
+  const { id } = figure
   const role = roleOf(figure)
-  const wait = state === undefined ? Number.POSITIVE_INFINITY : Math.max(0, Math.round(Engine.deadline(state) - now))
-  const known = state === undefined ? "" : `, term ${state.term}, ${state.log.last} entries, ${state.commit} committed`
+  const held = contentsOf(figure)
+  const wait = figure._tag === "Up" ? Math.max(0, Math.round(Engine.deadline(figure.state) - now)) : Number.NaN
+  const known = held === undefined ? "" : `, term ${held.term}, ${held.last} entries, ${held.commit} committed`
   return svg(
     "g",
     {
-      class: `node ${role.replaceAll(" ", "-")}${isSelected ? " selected" : ""}${
-        state === undefined ? " unknown" : ""
-      }`,
+      class: `node ${role || "unknown"}${isSelected ? " selected" : ""}`,
       transform: `translate(${at.x} ${at.y})`,
       "data-node": id,
+      "data-key": id,
       tabindex: 0,
       role: "button",
       "aria-pressed": String(isSelected),
@@ -97,11 +123,11 @@ const draw = (figure: Figure, now: number, { at, isSelected, name }: Appearance)
     },
     svg("title", {}, id),
     svg("circle", { r: size }),
-    svg("text", { y: state === undefined ? 5 : -12, class: "id" }, name),
+    svg("text", { y: held === undefined ? 5 : -12, class: "id" }, name),
     svg("text", { y: 6 }, role),
-    svg("text", { y: 23, class: "small" }, state === undefined ? "" : `term ${state.term}`),
-    svg("text", { y: size + 29, class: "small" }, isUp && Number.isFinite(wait) ? `timer in ${wait} ms` : ""),
-    ...state === undefined ? [] : logOf(state)
+    svg("text", { y: 23, class: "small" }, held === undefined ? "" : `term ${held.term}`),
+    svg("text", { y: size + 29, class: "small" }, Number.isFinite(wait) ? `timer in ${wait} ms` : ""),
+    ...held === undefined ? [] : logOf(held)
   )
 }
 
@@ -145,42 +171,32 @@ const squeeze = (name: SVGTextElement): void => {
   name.setAttribute("lengthAdjust", "spacingAndGlyphs")
 }
 
-/** The dot of each message, so that it can be animated. */
-export type Dots = ReadonlyMap<Flight, SVGElement>
-
 const pointsOf = ({ nodes }: Scene): ReadonlyMap<string, Point> =>
   new Map(nodes.map(({ id }, i) => [id, pointOf(i, nodes.length)] as const))
 
-export const render = (into: SVGSVGElement, scene: Scene, selected: string | undefined): Dots => {
+export const render = (into: SVGSVGElement, scene: Scene, selected: string | undefined): void => {
   const { flights, nodes, now } = scene
   const points = pointsOf(scene)
   const links = nodes.flatMap(({ id }, i) => nodes.slice(i + 1).flatMap((other) => linkOf(scene, points, id, other.id)))
-  const dots = new Map<Flight, SVGElement>()
-  const countByLink = new Map<string, number>()
-  for (const flight of flights) {
-    const link = `${flight.message.from}→${flight.to}`
-    const i = countByLink.get(link) ?? 0
-    countByLink.set(link, i + 1)
-    const element = dot(flight, points, i)
-    if (element !== undefined) dots.set(flight, element)
-  }
+  const dots = [...Map.groupBy(flights, ({ message, to }) => `${message.from}→${to}`).values()]
+    .flatMap((onLink) => onLink.flatMap((flight, i) => dot(flight, points, i) ?? []))
   const names = Names.shorten(nodes.map(({ id }) => id))
   const figures = nodes.map((node, i) => {
     const { id } = node
     return draw(node, now, { at: points.get(id) ?? center, name: names[i] ?? id, isSelected: id === selected })
   })
-  into.replaceChildren(...links, ...figures, ...dots.values())
+  keepingFocus(into, () => into.replaceChildren(...links, ...figures, ...dots))
   for (const name of into.querySelectorAll<SVGTextElement>(".id")) squeeze(name)
-  return dots
 }
 
-/** Moves a message's dot to its receiver. */
-export const travel = (dots: Dots, flight: Flight, scene: Scene): void => {
+/** Moves the dot of a delivered message to its receiver, and removes it. The cluster does not wait for this. */
+export const arrive = (into: SVGSVGElement, scene: Scene, flight: Flight, duration: number): void => {
   const points = pointsOf(scene)
-  const from = points.get(flight.message.from)
   const to = points.get(flight.to)
-  const element = dots.get(flight)
-  if (element === undefined || from === undefined || to === undefined) return
-  const { x, y } = between(from, to, 1)
-  element.setAttribute("style", `transform: translate(${x}px, ${y}px)`)
+  const element = dot(flight, points, 0)
+  if (element === undefined || to === undefined) return
+  element.classList.add("arriving")
+  into.append(element)
+  element.animate({ transform: `translate(${to.x}px, ${to.y}px)`, opacity: 0 }, duration)
+    .addEventListener("finish", () => element.remove())
 }

@@ -22,11 +22,24 @@ export const svg = <Tag extends keyof SVGElementTagNameMap>(
   ...children: ReadonlyArray<Child>
 ): SVGElementTagNameMap[Tag] => fill(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children)
 
-/** Creates a button with a click handler. */
+/** Creates a button with a click handler. Its `data-key` for `keepingFocus` defaults to the label. */
 export const button = (label: string, onClick: () => void, attributes: Attributes = {}): HTMLButtonElement => {
-  const element = html("button", { type: "button", ...attributes }, label)
+  const element = html("button", { type: "button", "data-key": label, ...attributes }, label)
   element.addEventListener("click", onClick)
   return element
+}
+
+/**
+ * Runs `render`, which replaces the children of `container`. If one had the focus, its successor with the same
+ * `data-key` gets the focus, or else the first child with a key.
+ */
+export const keepingFocus = (container: Element, render: () => void): void => {
+  const key = container.querySelector(":focus")?.getAttribute("data-key")
+  render()
+  if (key === undefined) return
+  const keyed = [...container.querySelectorAll<HTMLElement | SVGElement>("[data-key]")]
+  const successor = keyed.find((element) => element.dataset["key"] === key) ?? keyed[0]
+  successor?.focus({ preventScroll: true })
 }
 
 /** Returns the element with this ID, which must exist. */

@@ -1,6 +1,7 @@
 /** Replays a real node's journal step by step, with the inputs, outputs and state of each step. */
 import { Describe, type Input, Journal, Log, Membership } from "effect-raft/engine"
-import type { Flight, Scene } from "./Diagram.ts"
+import type { Figure, Flight, Scene } from "./Diagram.ts"
+import * as Effects from "./Effects.ts"
 
 /** The maximum number of steps to load. Each keeps its state in memory, mostly shared with the previous step. */
 const maxTurns = 200_000
@@ -55,7 +56,7 @@ export const sceneOf = (replay: Replay): Scene => {
   const others = [...new Set(known)].filter((id) => id !== after.id).sort()
   return {
     now: after.now,
-    nodes: [{ id: after.id, isUp: true, state: after }, ...others.map((id) => ({ id, isUp: true, state: undefined }))],
+    nodes: [{ _tag: "Up", id: after.id, state: after }, ...others.map((id): Figure => ({ _tag: "Unknown", id }))],
     flights,
     cut: new Set()
   }
@@ -73,12 +74,25 @@ export const transcript = (replay: Replay): ReadonlyArray<string> => {
   ]
 }
 
+const causeOf = ({ after: { id }, inputs }: Journal.Turn): string => {
+  const [only] = inputs
+  if (only === undefined || inputs.length > 1) return `${id} handled ${inputs.length} inputs`
+  return only._tag === "Receive"
+    ? `${id} received the ${only.message._tag} from ${only.message.from}`
+    : `${id} handled the input "${Describe.input(only)}"`
+}
+
+/** One sentence that says what the current step did. */
+export const caption = (replay: Replay): string => Effects.sentence(causeOf(turnOf(replay)), [turnOf(replay)])
+
+export const isOver = ({ position, turns }: Replay): boolean => position === turns.length - 1
+
 /** The current step's position in the journal. */
-export const caption = (replay: Replay): string => {
+export const progress = (replay: Replay): string => {
   const { fault, position, turns } = replay
   const seconds = (turnOf(replay).after.now - (turns[0]?.after.now ?? 0)) / 1000
-  const end = fault !== undefined && position === turns.length - 1 ? ` The replay stops here: ${fault}.` : ""
+  const end = fault === undefined ? " End of the journal." : ` The replay stops here: ${fault}.`
   return `Journal of ${turnOf(replay).after.id}: step ${position + 1} of ${turns.length}, ${
     seconds.toFixed(3)
-  } s after the first.${end}`
+  } s after the first.${isOver(replay) ? end : ""}`
 }

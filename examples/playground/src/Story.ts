@@ -6,79 +6,100 @@
  */
 import type * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import * as Script from "@effect-raft/testing/Script"
-import { Engine } from "effect-raft/engine"
-import type { Scene } from "./Diagram.ts"
+import { Engine, type Journal } from "effect-raft/engine"
+import * as Caption from "./Caption.ts"
+import type { Figure, Scene } from "./Diagram.ts"
 
 export type Cluster = EngineCluster.Cluster
 export type Node = EngineCluster.Node
 export type Flight = EngineCluster.Flight
 
-export interface Story {
-  /** The commands and comments that have run. */
-  readonly executed: ReadonlyArray<string>
-  /** The remaining lines of the lesson. */
-  readonly remaining: ReadonlyArray<string>
-  /** The script, with each command's output. */
-  readonly text: string
-  readonly cluster: Cluster
+/** The script lines that one click runs: comments, and then a command. The first step creates all initial nodes. */
+type Step = ReadonlyArray<string>
+
+/** The result of some steps. */
+interface Played extends Script.Played {
+  /** Each step of each node's engine. */
+  readonly turns: ReadonlyArray<Journal.Turn>
 }
 
-/** The maximum number of commands. Each step reruns the script from the start. */
-export const maxCommands = 2000
+export interface Story extends Played {
+  /** All steps of the lesson. Empty if the story began in free play. */
+  readonly lesson: ReadonlyArray<Step>
+  readonly executed: ReadonlyArray<Step>
+  /** One sentence that says what the last step did. */
+  readonly caption: string
+}
+
+/** The maximum number of steps. Each step reruns the script from the start. */
+const maxSteps = 2000
 
 const isCommand = (line: string): boolean => line.startsWith("> ")
 
-const play = (executed: ReadonlyArray<string>, remaining: ReadonlyArray<string>): Story => {
-  const { cluster, text } = Script.play(executed.join("\n"))
-  return { executed, remaining, text, cluster }
+const play = (steps: ReadonlyArray<Step>): Played => {
+  const turns: Array<Journal.Turn> = []
+  const played = Script.play(steps.flat().join("\n"), (before, inputs) => {
+    const result = Engine.stepAll(before, inputs)
+    const [after, outputs] = result
+    turns.push({ before, inputs, outputs, after })
+    return result
+  })
+  return { ...played, turns }
 }
+
+/** Runs `executed`. `before` is the result without its last step. */
+const run = (
+  lesson: ReadonlyArray<Step>,
+  executed: ReadonlyArray<Step>,
+  before = play(executed.slice(0, -1))
+): Story => {
+  const played = play(executed)
+  const caption = Caption.of({
+    command: executed.at(-1)?.at(-1)?.slice(2) ?? "",
+    output: played.text.slice(before.text.length).split("\n"),
+    before: before.cluster,
+    after: played.cluster,
+    turns: played.turns.slice(before.turns.length)
+  })
+  return { ...played, lesson, executed, caption }
+}
+
+const append = (story: Story, step: Step): Story =>
+  story.executed.length >= maxSteps ? story : run(story.lesson, [...story.executed, step], story)
 
 /** Starts a cluster with `count` initial members. */
 export const bootstrap = (count: number): Story => {
   const ids = Array.from({ length: count }, (_, position) => `n${position + 1}`)
-  return play([`> node ${ids.join(" ")}`], [])
+  return run([], [[`> node ${ids.join(" ")}`]])
 }
 
-/** Starts a lesson: a script that runs one command at a time. */
-export const startLesson = (script: string): Story =>
-  advance(play([], script.split("\n").filter((line) => isCommand(line) || line.startsWith("#"))))
-
-/** Runs the lesson's next command, with the comments before it. */
-export const advance = (story: Story): Story => {
-  const next = story.remaining.findIndex(isCommand)
-  if (next < 0) return { ...story, executed: [...story.executed, ...story.remaining], remaining: [] }
-  return play([...story.executed, ...story.remaining.slice(0, next + 1)], story.remaining.slice(next + 1))
+/** Starts a lesson: a script that runs one command at a time, once its settings and initial nodes are in place. */
+export const startLesson = (script: string): Story => {
+  const lines = script.split(/\r?\n/).filter((line) => isCommand(line) || line.startsWith("#"))
+  const commands = [...lines.entries()].filter(([, line]) => isCommand(line))
+  const isNode = (position: number) => commands[position]?.[1].startsWith("> node ") === true
+  const opening = commands.findIndex((_, position) => isNode(position) && !isNode(position + 1))
+  const ends = commands.slice(opening).map(([index]) => index + 1)
+  const lesson = ends.map((end, position) => lines.slice(ends[position - 1] ?? 0, end))
+  return run(lesson, lesson.slice(0, 1))
 }
 
-/** Runs a user's command. This ends a lesson, because its remaining commands may no longer apply. */
-export const act = (story: Story, command: string): Story =>
-  story.executed.filter(isCommand).length >= maxCommands ? story : play([...story.executed, `> ${command}`], [])
+/** Whether every step so far is the lesson's. After a user's command, the remaining steps may not apply. */
+const isInLesson = ({ executed, lesson }: Story): boolean => executed.every((step, i) => step === lesson[i])
 
-/** Undoes the last command, except the first, which creates the nodes. */
-export const undo = (story: Story): Story => {
-  const last = story.executed.findLastIndex(isCommand)
-  if (last <= story.executed.findIndex(isCommand)) return story
-  // The rest of an unfinished lesson depends on the undone command.
-  const remaining = story.remaining.length > 0 ? [...story.executed.slice(last), ...story.remaining] : []
-  return play(story.executed.slice(0, last), remaining)
-}
+/** Runs a user's command. This leaves a lesson, until the command is undone. */
+export const act = (story: Story, command: string): Story => append(story, [`> ${command}`])
 
-/** The lesson's comments directly before the last command. */
-export const narration = ({ remaining, executed }: Story): string => {
-  const last = executed.findLastIndex(isCommand)
-  const start = executed.slice(0, Math.max(0, last)).findLastIndex(isCommand) + 1
-  const comments = [
-    ...executed.slice(start, Math.max(0, last)),
-    ...remaining.length === 0 ? executed.slice(last + 1) : []
-  ]
-  return comments.map((line) => line.replace(/^#\s*/, "")).join(" ")
-}
+/** Undoes the last step, except the first, which creates the nodes. */
+export const undo = (story: Story): Story =>
+  story.executed.length > 1 ? run(story.lesson, story.executed.slice(0, -1)) : story
 
-/** The output of the last command. */
-export const outcome = ({ text }: Story): ReadonlyArray<string> => {
-  const lines = text.split("\n")
-  return lines.slice(lines.findLastIndex(isCommand) + 1).filter((line) => line !== "" && !line.startsWith("#"))
-}
+const commentOf = (step: Step = []): string =>
+  step.filter((line) => !isCommand(line)).map((line) => line.replace(/^#\s*/, "")).join(" ")
+
+/** The lesson's comment on the last step, or else its introduction. */
+export const narration = (story: Story): string =>
+  isInLesson(story) ? commentOf(story.executed.at(-1)) || commentOf(story.lesson[0]) : ""
 
 /** Names a message for a script command. For example, `n1→n2 2` is the second message in flight from n1 to n2. */
 export const deliveryOf = ({ flights }: Cluster, flight: Flight): string => {
@@ -87,18 +108,49 @@ export const deliveryOf = ({ flights }: Cluster, flight: Flight): string => {
   return `${from}→${to} ${position}`
 }
 
+export const figureOf = ({ id, isUp, state, stored }: Node): Figure =>
+  isUp ? { _tag: "Up", id, state } : { _tag: "Down", id, disk: stored }
+
 export const sceneOf = ({ cut, flights, nodes, now }: Cluster): Scene => ({
   now,
-  nodes: [...nodes.values()],
+  nodes: Array.from(nodes.values(), figureOf),
   flights,
   cut
 })
 
-/** The default next step: deliver the oldest message, or else fire the earliest timer. */
-export const nextOf = (cluster: Cluster): { readonly command: string; readonly flight?: Flight } | undefined => {
+/** The next step of the lesson. In free play, it delivers the oldest message, or else fires the earliest timer. */
+const nextStep = (story: Story): Step | undefined => {
+  const { cluster, executed, lesson } = story
+  if (executed.length >= maxSteps) return undefined
+  if (isInLesson(story)) return lesson[executed.length]
   const [flight] = cluster.flights
-  if (flight !== undefined) return { command: `deliver ${deliveryOf(cluster, flight)}`, flight }
-  const waiting = [...cluster.nodes.values()].filter(({ isUp }) => isUp)
+  if (flight !== undefined) return [`> deliver ${deliveryOf(cluster, flight)}`]
+  const [waiting] = [...cluster.nodes.values()].filter(({ isUp }) => isUp)
     .toSorted((left, right) => Engine.deadline(left.state) - Engine.deadline(right.state))
-  return waiting[0] && { command: `timeout ${waiting[0].id}` }
+  return waiting && [`> timeout ${waiting.id}`]
+}
+
+export const isOver = (story: Story): boolean => nextStep(story) === undefined
+
+/** Runs the next step, if there is one. */
+export const advance = (story: Story): Story => {
+  const step = nextStep(story)
+  return step === undefined ? story : append(story, step)
+}
+
+/** The message that the next step of free play delivers. */
+export const nextFlight = (story: Story): Flight | undefined => isInLesson(story) ? undefined : story.cluster.flights[0]
+
+/** The position in the lesson, or what the next step does. */
+export const progress = (story: Story): string => {
+  const { executed, lesson } = story
+  if (executed.length >= maxSteps) return `This is the last of ${maxSteps} possible steps. Choose a scenario.`
+  if (isInLesson(story)) {
+    return isOver(story)
+      ? "End of the scenario. Choose another, or act on a node to continue in free play."
+      : `Step ${executed.length} of ${lesson.length}.`
+  }
+  return isOver(story)
+    ? "All nodes are down. Restart one to continue."
+    : "Free play: Step delivers the oldest message, or fires the earliest timer."
 }

@@ -13,17 +13,26 @@ describe("a real node's journal", () => {
     const last = Replay.goTo(replay, 99)
     const scene = Replay.sceneOf(last)
 
-    assert.match(Replay.caption(replay), /^Journal of n1: step 1 of 5, 0.000 s after the first\.$/)
-    assert.deepStrictEqual(scene.nodes.map(({ id, state }) => [id, state?.role._tag]), [
-      ["n1", "Leader"],
-      ["n2", undefined],
-      ["n3", undefined]
-    ])
+    assert.match(Replay.progress(replay), /^Journal of n1: step 1 of 5, 0.000 s after the first\.$/)
+    assert.deepStrictEqual(
+      scene.nodes.map((node) => [node.id, node._tag === "Up" ? node.state.role._tag : undefined]),
+      [
+        ["n1", "Leader"],
+        ["n2", undefined],
+        ["n3", undefined]
+      ]
+    )
     assert.deepStrictEqual(scene.flights.map(({ message, to }) => `${message.from} ${message._tag} ${to}`), [
       "n2 VoteReply n1",
       "n1 AppendEntries n2",
       "n1 AppendEntries n3"
     ])
+    assert.strictEqual(
+      Replay.caption(last),
+      "n1 received the VoteReply from n2: n1 became the leader of term 1, appended entry 1 and " +
+        "sent entries to n2 and n3."
+    )
+    assert.include(Replay.progress(last), "End of the journal.")
     assert.include(Replay.transcript(last).join("\n"), "⇨ n1@1 leader")
   })
 
@@ -40,7 +49,7 @@ describe("a real node's journal", () => {
     assert.strictEqual(Replay.open("# a script"), "line 1 is incomplete or not a journal line")
     assert.strictEqual(Replay.open(""), "no line contains a state to start from")
     assert.include(
-      Replay.caption(Replay.goTo(open(`${journal()}\n{"inp`), 99)),
+      Replay.progress(Replay.goTo(open(`${journal()}\n{"inp`), 99)),
       "The replay stops here: line 6 is incomplete"
     )
   })

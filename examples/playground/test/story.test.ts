@@ -2,6 +2,7 @@ import { Script } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import * as Story from "../src/Story.ts"
+import { stepsOf } from "./steps.ts"
 
 const script = readFileSync(
   new URL("../../../packages/raft/test/scripts/elections/later-term-wins.txt", import.meta.url),
@@ -15,7 +16,7 @@ const leaderOf = ({ cluster }: Story.Story) =>
 const untilElected = (story: Story.Story): Story.Story => {
   let elected = story
   for (let turn = 0; turn < 50 && leaderOf(elected) === undefined; turn++) {
-    elected = Story.act(elected, Story.nextOf(elected.cluster)?.command ?? "")
+    elected = Story.advance(elected)
   }
   return elected
 }
@@ -45,18 +46,33 @@ describe("a story", () => {
   })
 
   it("plays a lesson command by command, with the comment before each", () => {
-    const steps = [Story.startLesson(script)]
-    while ((steps.at(-1)?.remaining.length ?? 0) > 0) steps.push(Story.advance(steps.at(-1)!))
+    const steps = stepsOf(script)
 
     assert.include(Story.narration(steps[0]!), "The log with the higher last term wins")
     assert.isTrue(steps.some((story) => Story.narration(story).includes("In the other direction")))
     assert.strictEqual(Script.run(steps.at(-1)!.text), steps.at(-1)!.text)
   })
 
+  it("stops at the end of a lesson, and keeps the lesson after an undo", () => {
+    const end = Story.advance(Story.startLesson("> node n1 n2\n> timeout n1"))
+
+    assert.match(Story.progress(end), /^End of the scenario/)
+    assert.strictEqual(Story.advance(end), end)
+    assert.strictEqual(Story.progress(Story.undo(end)), "Step 1 of 2.")
+    assert.strictEqual(Story.advance(Story.undo(end)).text, end.text)
+  })
+
+  it("leaves a lesson with a user's command, and returns when that command is undone", () => {
+    const crashed = Story.act(Story.startLesson(script), "crash n1")
+
+    assert.match(Story.progress(crashed), /^Free play/)
+    assert.match(Story.progress(Story.undo(crashed)), /^Step 1 of/)
+  })
+
   it("reports an invalid command and continues", () => {
     const wrong = Story.act(Story.bootstrap(3), "crash n9")
 
-    assert.deepStrictEqual(Story.outcome(wrong), ["✗ unknown node n9"])
+    assert.strictEqual(wrong.caption, "\"crash n9\" failed: unknown node n9.")
     assert.isTrue(Story.act(wrong, "crash n1").text.endsWith("n1 crashes"))
   })
 })
