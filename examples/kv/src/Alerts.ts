@@ -10,21 +10,18 @@ const noLeaderTimeout = 10_000
 
 export class Alerts {
   readonly #id: string
-  readonly #reasons: Effect.Effect<ReadonlyArray<string>>
   /** When the node last had a leader. */
   #lastLeaderAt: number | undefined
   #hasWarned = false
 
-  /** `reasons` explains the node's current state. */
-  constructor(id: string, reasons: Effect.Effect<ReadonlyArray<string>>) {
+  constructor(id: string) {
     this.#id = id
-    this.#reasons = reasons
   }
 
   /** Compares the current sample with the previous one, and logs any alerts. */
   check(before: Sample | undefined, after: Sample): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
-      const { at, leader, members } = after
+      const { at, leader, members, reasons = [] } = after
       for (const { text } of NodeEvents.ofReachability(this.#id, before, after)) yield* Effect.logWarning(text)
       // A node that is waiting to be added needs no leader.
       if (leader !== null || members.length === 0) {
@@ -33,7 +30,7 @@ export class Alerts {
         this.#hasWarned = false
       } else if (!this.#hasWarned && at - (this.#lastLeaderAt ??= at) >= noLeaderTimeout) {
         this.#hasWarned = true
-        yield* Effect.logWarning(`${this.#id} has no leader: ${(yield* this.#reasons).join("; ")}`)
+        yield* Effect.logWarning(`${this.#id} has no leader: ${reasons.join("; ")}`)
       }
     })
   }

@@ -69,7 +69,7 @@ const handler = ({ kv, peers, raft, recorder, writeLatency }: Components): Handl
       case "Live":
         return Live.watch(recorder, peers, watchers)
       case "Preview":
-        return Preview.respond(kv, route)
+        return Preview.respond(kv, raft, route)
       case "Explain":
         return Effect.map(raft.explain(route.index), Reply.json)
       case "Snapshot":

@@ -42,6 +42,7 @@ const sampleOf = (raft: Raft.Raft["Service"], writes: Sample["writes"]) =>
       role,
       term,
       leader,
+      ...(leader === null && { reasons: explanation.reasons }),
       last,
       snapshot,
       members: members.map(({ id, role }) => ({ id, role })),
@@ -58,7 +59,7 @@ const sampleOf = (raft: Raft.Raft["Service"], writes: Sample["writes"]) =>
 /** Records samples until the scope closes. */
 export const make = Effect.fnUntraced(function*(raft: Raft.Raft["Service"], writeLatency: WriteLatency) {
   const recorder = new Recorder((yield* raft.status).id)
-  const alerts = new Alerts(recorder.id, Effect.map(raft.explain(), ({ reasons }) => reasons))
+  const alerts = new Alerts(recorder.id)
   let since = yield* Clock.currentTimeMillis
   const record = (isRegular: boolean) =>
     Effect.gen(function*() {

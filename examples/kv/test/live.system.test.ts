@@ -53,7 +53,7 @@ describe("a node's dashboard feed", () => {
 
       assert.deepStrictEqual([...first.entries, ...second.entries].map(({ key }) => key), keys)
       assert.deepStrictEqual([first.hasMore, second.hasMore, first.total], [true, false, 12])
-      assert.deepStrictEqual([first.entries[0]?.start, first.entries[0]?.length], ["🐎".repeat(100), 1000])
+      assert.deepStrictEqual([first.entries[0]?.start, first.entries[0]?.fullBytes], ["🐎".repeat(200), 2000])
       assert.lengthOf((yield* list(http, "?prefix=k1")).entries, 2)
     }))
 

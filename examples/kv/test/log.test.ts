@@ -21,7 +21,7 @@ const leads: Sample = {
 /** What n1 logs for these samples, taken one second apart. */
 const logged = Effect.fnUntraced(function*(states: ReadonlyArray<Partial<Sample>>) {
   const lines: Array<string> = []
-  const alerts = new Alerts("n1", Effect.succeed(["n2 does not respond"]))
+  const alerts = new Alerts("n1")
   const samples = states.map((state, i): Sample => ({ ...leads, ...state, at: 1000 * i }))
   yield* Effect.forEach(samples, (sample, i) => alerts.check(samples[i - 1], sample)).pipe(
     Effect.provide(Logs.into(lines))
@@ -41,7 +41,7 @@ describe("a node's log", () => {
 
   it.effect("reports a prolonged lack of a leader with its reason, and the recovery", () =>
     Effect.gen(function*() {
-      const alone: Partial<Sample> = { role: "follower", leader: null, others: [] }
+      const alone: Partial<Sample> = { role: "follower", leader: null, reasons: ["n2 does not respond"], others: [] }
       const long = Array.from({ length: 20 }, () => alone)
       assert.deepStrictEqual(yield* logged([leads, ...long.slice(0, 5), leads]), [])
       assert.deepStrictEqual(yield* logged([leads, ...long, leads]), [

@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as NodeEvents from "../src/NodeEvents.ts"
 import * as Chart from "../src/page/Chart.ts"
 import * as Cluster from "../src/page/Cluster.ts"
+import * as Diagnosis from "../src/page/Diagnosis.ts"
 import * as Format from "../src/page/Format.ts"
 import * as Latency from "../src/page/Latency.ts"
 import { type Sample, windowMillis, type Writes } from "../src/page/Sample.ts"
@@ -49,14 +50,38 @@ const statuses = (nodes: Cluster.Nodes, at: number) =>
 
 describe("the dashboard's cluster model", () => {
   it("summarizes the leader and the reachable nodes", () => {
-    assert.strictEqual(Cluster.summary(new Map(), now), "Connecting to the nodes …")
-    assert.strictEqual(Cluster.summary(three(), now), "n1 is the leader in term 1. 3 of 3 nodes reachable.")
+    assert.strictEqual(Diagnosis.summary(new Map(), now), "Connecting to the nodes …")
+    assert.strictEqual(
+      Diagnosis.summary(three(), now),
+      "n1 is the leader in term 1. 3 of 3 nodes reachable."
+    )
     assert.deepStrictEqual(statuses(three(), now), ["leader", "follower", "follower"])
 
     const without = Cluster.disconnect(three(), "n1")
 
-    assert.strictEqual(Cluster.summary(without, now), "No leader. 2 of 3 nodes reachable.")
+    assert.strictEqual(Diagnosis.summary(without, now), "No leader. 2 of 3 nodes reachable from this browser.")
     assert.deepStrictEqual(statuses(without, now), ["gone", "follower", "follower"])
+  })
+
+  it("reports a missing quorum only once every reachable voter has failed to elect a leader", () => {
+    const campaigns: Sample = { ...follows, role: "pre-candidate", leader: null, reasons: ["a", "b"] }
+    const campaigning = (ids: ReadonlyArray<string>, seconds: number) =>
+      ids.reduce(
+        (nodes, id) => Cluster.addSamples(nodes, id, recentSamples(campaigns, seconds), now),
+        Cluster.disconnect(three(), "n1")
+      )
+
+    for (const nodes of [campaigning(["n2", "n3"], 2), campaigning(["n2"], 5)]) {
+      assert.match(Diagnosis.summary(nodes, now), /^No leader\./)
+      assert.deepStrictEqual(Diagnosis.reasons(nodes, now), [])
+    }
+    const stuck = campaigning(["n2", "n3"], 5)
+    assert.match(Diagnosis.summary(stuck, now), /^No quorum: a leader needs 2 of 3 votes\./)
+    assert.deepStrictEqual(Diagnosis.reasons(stuck, now), ["a; b.", "a; b."])
+  })
+
+  it("reports that its data is old when no node is reachable", () => {
+    assert.include(Diagnosis.summary(three(), now + 4000), "last known state")
   })
 
   it("treats a connected but silent node, such as a paused one, as unreachable", () => {
@@ -82,7 +107,10 @@ describe("the dashboard's cluster model", () => {
   it("uses the leader's view of a node that the browser cannot reach", () => {
     const responsive = Cluster.addSamples(new Map(), "n1", [{ ...leads, at: now }], now)
     assert.deepStrictEqual(statuses(responsive, now), ["leader", "seen", "seen"])
-    assert.strictEqual(Cluster.summary(responsive, now), "n1 is the leader in term 1. 3 of 3 nodes reachable.")
+    assert.strictEqual(
+      Diagnosis.summary(responsive, now),
+      "n1 is the leader in term 1. 3 of 3 nodes reachable."
+    )
 
     const others = [{ id: "n2", behind: 0, silence: 3000 }, { id: "n3", behind: 0, silence: 10 }]
     const lost = Cluster.addSamples(responsive, "n1", [{ ...leads, at: now + 1, others }], now)
@@ -253,12 +281,19 @@ describe("the event list", () => {
 describe("the key client", () => {
   it("describes the outcome and the next step for each error", () => {
     const leader = { id: "n2", http: "kv2:80" }
-    assert.include(Store.problemOf(421, { _tag: "NotLeader", leader }, false), "Open its dashboard: http://kv2:80/")
-    assert.include(Store.problemOf(421, { _tag: "NotLeader", leader: null }, false), "there is no leader")
-    assert.include(Store.problemOf(504, { _tag: "Unknown" }, false), "may have happened")
-    assert.include(Store.problemOf(412, { _tag: "PreconditionFailed" }, false), "another client")
-    assert.include(Store.problemOf(412, { _tag: "PreconditionFailed" }, true), "already exists")
-    assert.include(Store.problemOf(413, { _tag: "TooLarge", detail: "a value has more than 9 bytes" }, true), "9 bytes")
+    assert.include(Store.writeProblem(421, { _tag: "NotLeader", leader }, false), "Open its dashboard: http://kv2:80/")
+    assert.include(Store.writeProblem(421, { _tag: "NotLeader", leader: null }, false), "there is no leader")
+    assert.include(Store.writeProblem(504, { _tag: "Unknown" }, false), "may have happened")
+    assert.include(Store.writeProblem(412, { _tag: "PreconditionFailed" }, false), "another client")
+    assert.include(Store.writeProblem(412, { _tag: "PreconditionFailed" }, true), "already exists")
+    assert.include(
+      Store.writeProblem(413, { _tag: "TooLarge", detail: "a value has more than 9 bytes" }, true),
+      "9 bytes"
+    )
+  })
+
+  it("does not describe a failed read as a change", () => {
+    for (const _tag of ["NotLeader", "Busy", "Unknown"]) assert.notInclude(Store.readProblem(500, { _tag }), "change")
   })
 
   it("builds a path for every key that a browser can request", () => {

@@ -15,7 +15,7 @@ import { type Action, type Demo as DemoState, paces } from "../page/ServerEvents
 import * as Reply from "../Reply.ts"
 import { event, Watchers } from "../Watchers.ts"
 import { DemoClient } from "./DemoClient.ts"
-import { FailoverClient } from "./FailoverClient.ts"
+import { FailoverClient, type Reply as NodeReply } from "./FailoverClient.ts"
 import type { NodeProcess } from "./NodeProcess.ts"
 import type { PartitionProxy } from "./PartitionProxy.ts"
 
@@ -42,6 +42,12 @@ const actions: Readonly<
 
 const isAction = (name: string): name is Action => Object.hasOwn(actions, name)
 
+/** The demo's response for a node's response, which is undefined if no node responded. */
+const proxied = (reply: NodeReply | undefined): Reply.Reply =>
+  reply === undefined
+    ? Reply.unknown
+    : Reply.proxied(reply.status, reply.body, reply.etag === undefined ? {} : { ETag: reply.etag })
+
 class Demo {
   readonly #components: Components
   readonly #store: FailoverClient
@@ -67,12 +73,15 @@ class Demo {
     const { method = "", url = "" } = exchange.request
     const [path = ""] = url.split("?")
     const isRead = method === "GET" || method === "HEAD"
-    if (path.startsWith("/kv/") || path === "/page/keys") return this.#proxy(exchange, isRead)
+    if (path.startsWith("/kv/")) return this.#proxy(exchange, isRead)
     if (path.startsWith("/demo/")) {
       return method === "POST" ? this.#act(path) : Effect.succeed(Reply.methodNotAllowed(["POST"]))
     }
     if (!isRead) return Effect.succeed(Reply.methodNotAllowed(["GET", "HEAD"]))
     if (path === "/") return Page.respond("index.html")
+    if (path === "/page/keys") {
+      return Effect.map(this.#store.newest({ method, path: url, headers: {}, body: undefined }), proxied)
+    }
     if (path === "/page/live") return Effect.catch(this.#watch, ({ reply }) => Effect.succeed(reply))
     return path.startsWith("/page/") ? Page.respond(path.slice("/page/".length)) : Effect.succeed(Reply.notFound)
   }
@@ -94,10 +103,7 @@ class Demo {
     return Effect.gen({ self: this }, function*() {
       const body = isRead ? undefined : yield* this.#bodyReader.read(exchange, maxCasBytes)
       const request = { method, path: url, headers: Object.fromEntries(conditions), body }
-      const reply = yield* (isRead ? this.#store.retry(request) : this.#store.once(request))
-      if (reply === undefined) return Reply.unknown
-      const { etag, status } = reply
-      return Reply.proxied(status, reply.body, etag === undefined ? {} : { ETag: etag })
+      return proxied(yield* (isRead ? this.#store.retry(request) : this.#store.once(request)))
     }).pipe(Effect.catch(({ reply }) => Effect.succeed(reply)))
   }
 

@@ -46,8 +46,23 @@ const attempt = (http: string, { body, headers, method, path }: Request, millis:
 
 const status: Request = { method: "GET", path: "/status", headers: {}, body: undefined }
 
-const readStatus = (reply: Attempt): { readonly role?: string; readonly term?: number } =>
-  typeof reply === "string" ? {} : JSON.parse(reply.body)
+interface NodeStatus {
+  readonly http: string
+  readonly role: string
+  readonly term: number
+  readonly applied: number
+}
+
+/** A node's status, or an empty list if the node does not respond. */
+const statusOf = (http: string): Effect.Effect<ReadonlyArray<NodeStatus>> =>
+  Effect.map(
+    attempt(http, status, statusTimeout),
+    (reply) => typeof reply === "string" || reply.status !== 200 ? [] : [{ ...JSON.parse(reply.body), http }]
+  )
+
+/** The leader with the highest term. */
+const leaderOf = (statuses: ReadonlyArray<NodeStatus>): NodeStatus | undefined =>
+  statuses.filter(({ role }) => role === "leader").toSorted((left, right) => right.term - left.term)[0]
 
 const noLeader: Reply = { status: 421, etag: undefined, body: `{"_tag":"NotLeader","leader":null}` }
 
@@ -89,8 +104,8 @@ export class FailoverClient {
     return Effect.gen({ self: this }, function*() {
       const startedAt = yield* Clock.currentTimeMillis
       while ((yield* Clock.currentTimeMillis) - startedAt < totalTimeout) {
-        const leader = yield* this.#leader
-        const reply = leader === undefined ? "Unsent" : yield* attempt(leader, request, totalTimeout)
+        const leader = leaderOf(yield* this.#statuses)
+        const reply = leader === undefined ? "Unsent" : yield* attempt(leader.http, request, totalTimeout)
         if (reply !== "Unsent") return reply === "Silent" ? undefined : reply
         yield* Effect.sleep(retryDelay)
       }
@@ -98,17 +113,21 @@ export class FailoverClient {
     })
   }
 
-  /** The leader with the highest term. */
-  readonly #leader = Effect.suspend(() =>
-    Effect.map(
-      Effect.forEach(this.#nodes, (http) => Effect.map(attempt(http, status, statusTimeout), readStatus), {
-        concurrency: "unbounded"
-      }),
-      (statuses) => {
-        const terms = statuses.map(({ role, term = 0 }) => role === "leader" ? term : -1)
-        const newest = Math.max(...terms)
-        return newest < 0 ? undefined : this.#nodes[terms.indexOf(newest)]
-      }
-    )
+  /**
+   * Sends a read that may return stale data to the node with the newest state: the leader, or else the node that has
+   * applied the most entries. Returns undefined if no node responds.
+   */
+  newest(request: Request): Effect.Effect<Reply | undefined> {
+    return Effect.gen({ self: this }, function*() {
+      const statuses = yield* this.#statuses
+      const node = leaderOf(statuses) ?? statuses.toSorted((left, right) => right.applied - left.applied)[0]
+      const reply = node === undefined ? "Unsent" : yield* attempt(node.http, request, totalTimeout)
+      return typeof reply === "string" ? undefined : reply
+    })
+  }
+
+  /** The statuses of the nodes that respond. */
+  readonly #statuses = Effect.suspend(() =>
+    Effect.map(Effect.forEach(this.#nodes, statusOf, { concurrency: "unbounded" }), (all) => all.flat())
   )
 }

@@ -3,7 +3,6 @@
  *
  * Functions take the current time as an argument. All times use the browser's clock.
  */
-import * as Format from "./Format.ts"
 import { lostMillis, type NodeAddress, type NodeEvent, type Sample, windowMillis } from "./Sample.ts"
 
 export interface Node {
@@ -109,17 +108,6 @@ export const shown = (nodes: Nodes, now: number): ReadonlyArray<Node> => {
   return [...nodes.values()]
     .filter((node) => isMember(node.id) || isReachable(node, now))
     .toSorted((left, right) => left.id < right.id ? -1 : 1)
-}
-
-export const summary = (nodes: Nodes, now: number): string => {
-  const all = shown(nodes, now)
-  if (all.length === 0) return "Connecting to the nodes …"
-  const leader = leaderOf(nodes, now)
-  const reachable = all.filter((node) => statusOf(nodes, node, now) !== "gone").length
-  const who = leader === undefined
-    ? "No leader"
-    : `${leader.id} is the leader in term ${Format.count(leader.sample.term)}`
-  return `${who}. ${reachable} of ${Format.counted(all.length, "node")} reachable.`
 }
 
 /** How many entries the node is behind the leader; undefined if no leader reports it. */

@@ -18,24 +18,29 @@ const paceNames: Readonly<Record<Pace, readonly [string, string]>> = {
 const switches: ReadonlyArray<{
   readonly isOn: (process: Process) => boolean
   readonly isPossible: (process: Process) => boolean
+  /** The fault, as a predicate of a sentence. */
+  readonly fault: string
   readonly inject: readonly [Action, string]
   readonly repair: readonly [Action, string]
 }> = [
   {
     isOn: ({ state }) => state === "ended",
     isPossible: () => true,
+    fault: "was killed",
     inject: ["kill", "Kill"],
     repair: ["restart", "Restart"]
   },
   {
     isOn: ({ state }) => state === "paused",
     isPossible: ({ state }) => state !== "ended",
+    fault: "is paused",
     inject: ["pause", "Pause"],
     repair: ["resume", "Resume"]
   },
   {
     isOn: ({ isCut }) => isCut,
     isPossible: () => true,
+    fault: "is partitioned",
     inject: ["cut", "Partition"],
     repair: ["mend", "Reconnect"]
   }
@@ -70,6 +75,13 @@ export class DemoPanel {
     return this.#panel.element
   }
 
+  /** One sentence for each injected fault. */
+  get faults(): ReadonlyArray<string> {
+    return this.#demo.processes.flatMap((process) =>
+      switches.filter(({ isOn }) => isOn(process)).map(({ fault }) => `${process.id} ${fault}.`)
+    )
+  }
+
   update(demo: Demo): void {
     this.#demo = demo
     for (const [pace, choice] of this.#paces) choice.setAttribute("aria-pressed", String(pace === demo.pace))
@@ -89,7 +101,9 @@ export class DemoPanel {
   /** Adds the buttons for a node. */
   addButtons(id: string, into: HTMLElement): void {
     const buttons = switches.map(({ inject, isOn, repair }) =>
-      button(inject[1], () => {
+      button(inject[1], ({ detail: clicks }) => {
+        // The second click of a double click would undo the first.
+        if (clicks > 1) return
         const process = this.#demo.processes.find((each) => each.id === id)
         if (process !== undefined) {
           void this.#post(`/demo/nodes/${encodeURIComponent(id)}/${(isOn(process) ? repair : inject)[0]}`)

@@ -6,21 +6,35 @@ import { button, html, write } from "./Html.ts"
 import * as LineEndings from "./LineEndings.ts"
 import * as Store from "./Store.ts"
 
+export interface Listeners {
+  readonly onChange: () => void
+  /** Receives the failure of a change whose dialog was closed before the response arrived. */
+  readonly onLateProblem: (problem: string) => void
+}
+
+/** What the dialog edits. Each opening of the dialog has its own draft, which identifies its responses. */
+interface Draft {
+  /** The key, which the input field may display differently; undefined for a new key. */
+  readonly key: string | undefined
+  /** Undefined until the value has been read. */
+  readonly seen: Store.Seen | undefined
+}
+
 export class Editor {
   readonly #key = html("input", { id: "edited-key", required: "", autocomplete: "off", spellcheck: "false" })
   readonly #value = html("textarea", { id: "edited-value", rows: "8", spellcheck: "false" })
+  readonly #valueLabel = html("label", { for: "edited-value" }, "Value")
+  readonly #progress = html("p", { class: "dim", role: "status" })
   readonly #problem = html("p", { class: "problem", role: "alert" })
   readonly #delete = button("Delete", () => void this.#change(null), { class: "danger" })
   readonly #save = html("button", { type: "submit", class: "main" }, "Save")
   readonly #title = html("h2", { id: "editor-title" })
-  readonly #onChange: () => void
-  /** The key being edited, which the input field may display differently; undefined for a new key. */
-  #opened: string | undefined
-  #seen: Store.Seen = { value: "", tag: undefined }
+  readonly #listeners: Listeners
+  #draft: Draft = { key: undefined, seen: undefined }
   readonly element: HTMLDialogElement
 
-  constructor(onChange: () => void) {
-    this.#onChange = onChange
+  constructor(listeners: Listeners) {
+    this.#listeners = listeners
     const cancel = button("Cancel", () => this.element.close())
     const form = html(
       "form",
@@ -28,62 +42,71 @@ export class Editor {
       this.#title,
       html("label", { for: "edited-key" }, "Key"),
       this.#key,
-      html("label", { for: "edited-value" }, "Value"),
+      this.#valueLabel,
       this.#value,
-      this.#problem,
+      html("div", { class: "outcome" }, this.#progress, this.#problem),
       html("div", { class: "toolbar" }, this.#delete, html("span", { class: "buttons" }, cancel, this.#save))
     )
     form.addEventListener("submit", (event) => {
       event.preventDefault()
-      void this.#change(LineEndings.restore(this.#seen.value, this.#value.value))
+      void this.#change(LineEndings.restore(this.#draft.seen?.value ?? "", this.#value.value))
     })
     this.element = html("dialog", { "aria-labelledby": "editor-title" }, form)
   }
 
   /** Opens the dialog for a new key. */
   create(): void {
-    this.#show("New key", undefined, { value: "", tag: undefined })
+    this.#show({ key: undefined, seen: { value: "", tag: undefined } })
     this.#key.focus()
   }
 
-  /** Opens the dialog with the key's current value. */
+  /** Opens the dialog, and reads the key's current value. */
   async open(key: string): Promise<void> {
-    const seen = await Store.get(key)
-    if ("value" in seen) this.#show("Edit key", key, seen.value)
-    else {
-      this.#show("Edit key", key, { value: "", tag: "" })
-      this.#showError(seen.problem)
-      this.#save.disabled = this.#delete.disabled = true
-    }
+    const draft = { key, seen: undefined }
+    this.#show(draft)
+    this.#setStatus({ progress: "Reading …" })
+    const outcome = await Store.get(key)
+    if (!this.#isShown(draft)) return
+    if ("problem" in outcome) return this.#setStatus({ problem: `The value could not be read. ${outcome.problem}` })
+    this.#show({ key, seen: outcome.value })
     this.#value.focus()
   }
 
-  #show(title: string, key: string | undefined, seen: Store.Seen): void {
-    this.#title.textContent = title
-    this.#opened = key
-    this.#seen = seen
+  #isShown(draft: Draft): boolean {
+    return this.element.open && this.#draft === draft
+  }
+
+  #show(draft: Draft): void {
+    const { key, seen } = this.#draft = draft
+    this.#title.textContent = key === undefined ? "New key" : "Edit key"
     // The input field would drop line breaks.
     this.#key.value = key?.replaceAll(/\r\n|\r|\n/g, "↵") ?? ""
-    this.#key.readOnly = key !== undefined
-    this.#value.value = seen.value
+    this.#value.value = seen?.value ?? ""
+    this.#value.hidden = this.#valueLabel.hidden = seen === undefined
     this.#delete.hidden = key === undefined
-    this.#save.disabled = this.#delete.disabled = false
-    this.#showError("")
+    this.#setStatus({})
     this.element.showModal()
   }
 
-  #showError(problem: string): void {
+  /** Shows a request in progress, or the problem of the last request. The form is locked during a request. */
+  #setStatus({ problem = "", progress = "" }: { readonly problem?: string; readonly progress?: string }): void {
+    write(this.#progress, progress)
     write(this.#problem, problem)
+    const isLocked = progress !== "" || this.#draft.seen === undefined
+    this.#save.disabled = this.#delete.disabled = this.#value.readOnly = isLocked
+    this.#key.readOnly = isLocked || this.#draft.key !== undefined
   }
 
   async #change(value: string | null): Promise<void> {
-    const key = this.#opened ?? this.#key.value
-    if (key === "") return
-    this.#save.disabled = this.#delete.disabled = true
-    const outcome = await Store.change(key, value, this.#seen.tag)
-    this.#save.disabled = this.#delete.disabled = false
-    if ("problem" in outcome) return this.#showError(outcome.problem)
-    this.element.close()
-    this.#onChange()
+    const draft = this.#draft
+    const key = draft.key ?? this.#key.value
+    if (key === "" || draft.seen === undefined) return
+    this.#setStatus({ progress: `${value === null ? "Deleting" : "Saving"} … Cancel only closes this dialog.` })
+    const outcome = await Store.change(key, value, draft.seen.tag)
+    if ("value" in outcome) {
+      if (this.#isShown(draft)) this.element.close()
+      this.#listeners.onChange()
+    } else if (this.#isShown(draft)) this.#setStatus(outcome)
+    else this.#listeners.onLateProblem(`${key}: ${outcome.problem}`)
   }
 }

@@ -12,7 +12,11 @@ export const html = <Tag extends keyof HTMLElementTagNameMap>(
   return element
 }
 
-export const button = (label: string, onClick: () => void, attributes: Attributes = {}): HTMLButtonElement => {
+export const button = (
+  label: string,
+  onClick: (event: MouseEvent) => void,
+  attributes: Attributes = {}
+): HTMLButtonElement => {
   const element = html("button", { type: "button", ...attributes }, label)
   element.addEventListener("click", onClick)
   return element

@@ -17,6 +17,8 @@ export interface Sample {
   readonly term: number
   /** The current leader, if known. */
   readonly leader: string | null
+  /** Why the node has no leader. Absent if it has one. */
+  readonly reasons?: ReadonlyArray<string>
   /** The last log index. */
   readonly last: number
   /** The last index covered by the latest snapshot; 0 if there is none. */

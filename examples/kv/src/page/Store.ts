@@ -20,59 +20,94 @@ interface Body {
 export const pathOf = (key: string): string | undefined =>
   key === "." || key === ".." ? undefined : `/kv/${encodeURIComponent(key)}`
 
-/** The message to show for an error response. */
-export const problemOf = (status: number, { _tag, detail, leader }: Body, isNew: boolean): string => {
+const noLeader = "there is no leader. To elect one, a majority of the nodes must reach each other"
+
+const rejection = (status: number, { detail }: Body): string =>
+  `The store rejected the request${detail === undefined ? ` (status ${status})` : `: ${detail}`}.`
+
+/** The message for an error response to a read. */
+export const readProblem = (status: number, body: Body): string => {
+  switch (body._tag) {
+    case "NotLeader":
+      return body.leader ? "The node cannot reach the leader." : `The store is unavailable: ${noLeader}.`
+    case "Busy":
+      return "The store is busy. Try again in a moment."
+    case "Unknown":
+      return "The store did not respond in time. It responds only while a majority of the nodes reach each other."
+    case "KeyNotFound":
+      return "This key no longer exists."
+    default:
+      return rejection(status, body)
+  }
+}
+
+/** The message for an error response to a write. */
+export const writeProblem = (status: number, body: Body, isNew: boolean): string => {
+  const { _tag, leader } = body
   switch (_tag) {
     case "NotLeader":
       return leader
         ? `Nothing was changed: only ${leader.id} accepts writes now. Open its dashboard: http://${leader.http}/`
-        : "Nothing was changed: there is no leader. Try again in a moment."
+        : `Nothing was changed: ${noLeader}.`
     case "Busy":
       return "Nothing was changed: the store is busy. Try again in a moment."
     case "Unknown":
       return "The store did not respond in time. The change may have happened, or may still happen."
     case "PreconditionFailed":
       return isNew
-        ? "Nothing was changed: this key already exists. Close this dialog and open the key from the list."
-        : "Nothing was changed: another client has modified this key. Close this dialog and open the key again."
-    case "KeyNotFound":
-      return "This key no longer exists."
+        ? "Nothing was changed: this key already exists. Open it from the list."
+        : "Nothing was changed: another client has modified this key. Open it again from the list."
     default:
-      return `The store rejected the request${detail === undefined ? ` (status ${status})` : `: ${detail}`}.`
+      return rejection(status, body)
   }
 }
 
-const unreachable = "There was no response. If you made a change, it may or may not have happened."
+/** The messages for a failed request. */
+interface Problems {
+  readonly ofResponse: (status: number, body: Body) => string
+  readonly noResponse: string
+}
+
+const readProblems: Problems = { ofResponse: readProblem, noResponse: "There was no response." }
+
+const writeProblems = (isNew: boolean): Problems => ({
+  ofResponse: (status, body) => writeProblem(status, body, isNew),
+  noResponse: "There was no response. The change may have happened, or may still happen."
+})
+
+/** In milliseconds. A paused node accepts a request for the key list, and never responds. */
+const listTimeout = 6000
 
 const unaddressable = "A browser cannot request a key with this name. Use another client."
 
 const request = async <A>(
   path: string,
-  init: RequestInit & { readonly headers?: Readonly<Record<string, string>> },
+  init: RequestInit,
+  problems: Problems,
   read: (body: string, tag: string | undefined) => A
 ): Promise<Outcome<A>> => {
   try {
     const response = await fetch(path, init)
     const text = await response.text()
     if (response.ok) return { value: read(text, response.headers.get("etag") ?? undefined) }
-    const body: Body = JSON.parse(text)
-    return { problem: problemOf(response.status, body, init.headers?.["If-None-Match"] !== undefined) }
+    return { problem: problems.ofResponse(response.status, JSON.parse(text)) }
   } catch {
-    return { problem: unreachable }
+    return { problem: problems.noResponse }
   }
 }
 
 export const list = (prefix: string, after: string): Promise<Outcome<KeyPage>> =>
   request(
     `/page/keys?prefix=${encodeURIComponent(prefix)}&after=${encodeURIComponent(after)}`,
-    {},
+    { signal: AbortSignal.timeout(listTimeout) },
+    readProblems,
     (text) => JSON.parse(text)
   )
 
 export const get = async (key: string): Promise<Outcome<Seen>> => {
   const path = pathOf(key)
   if (path === undefined) return { problem: unaddressable }
-  return request(`${path}?consistency=linearizable`, {}, (text, tag) => {
+  return request(`${path}?consistency=linearizable`, {}, readProblems, (text, tag) => {
     const { value = "" }: Body = JSON.parse(text)
     return { value, tag }
   })
@@ -85,5 +120,6 @@ export const change = async (key: string, value: string | null, tag: string | un
   const path = pathOf(key)
   if (path === undefined) return { problem: unaddressable }
   const headers: Record<string, string> = tag === undefined ? { "If-None-Match": "*" } : { "If-Match": tag }
-  return request(path, { method: value === null ? "DELETE" : "PUT", headers, body: value }, () => undefined)
+  const init = { method: value === null ? "DELETE" : "PUT", headers, body: value }
+  return request(path, init, writeProblems(tag === undefined), () => undefined)
 }

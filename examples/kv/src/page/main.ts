@@ -5,6 +5,7 @@
  */
 import * as Cluster from "./Cluster.ts"
 import { DemoPanel } from "./DemoPanel.ts"
+import * as Diagnosis from "./Diagnosis.ts"
 import { EventStream } from "./EventStream.ts"
 import * as Format from "./Format.ts"
 import { byId, html, write } from "./Html.ts"
@@ -20,6 +21,7 @@ class LivePage {
   readonly #subscriptions = new Subscriptions(() => this.#showSoon())
   readonly #rows = new Map<string, NodeRow>()
   readonly #summary = byId("summary", HTMLParagraphElement)
+  readonly #reasons = byId("reasons", HTMLParagraphElement)
   readonly #list = byId("nodes", HTMLDivElement)
   readonly #events = byId("events", HTMLOListElement)
   readonly #charts = byId("charts", HTMLDivElement)
@@ -103,7 +105,8 @@ class LivePage {
     const { nodes } = this.#subscriptions
     const shown = Cluster.shown(nodes, now)
     if (shown.some(({ samples }) => samples.length > 0)) this.#reveal()
-    write(this.#summary, Cluster.summary(nodes, now))
+    write(this.#summary, Diagnosis.summary(nodes, now))
+    this.#showReasons(Diagnosis.reasons(nodes, now))
     const rows = shown.map((node) => {
       const row = this.#rowOf(node.id)
       row.show(node, nodes, now)
@@ -116,6 +119,12 @@ class LivePage {
     this.#writes.show(nodes, now)
     this.#demo?.show(now)
     this.#showEvents(nodes)
+  }
+
+  #showReasons(reasons: ReadonlyArray<string>): void {
+    const faults = this.#demo?.faults ?? []
+    const heading = ["Without a quorum, the store cannot accept writes or confirm reads.", ...faults].join(" ")
+    write(this.#reasons, reasons.length === 0 ? "" : [heading, ...reasons].join("\n"))
   }
 
   #showEvents(nodes: Cluster.Nodes): void {
