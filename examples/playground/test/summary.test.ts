@@ -16,4 +16,11 @@ describe("a node's summary", () => {
     assert.strictEqual(summary.reasons[0], "Its disk keeps term 1, its vote for n1 and entries 1 to 2.")
     assert.notInclude(JSON.stringify(summary), "leader")
   })
+
+  it("counts a candidate's own vote once it is durable", () => {
+    const election = ["disk n1 slow", "timeout n1", "deliver once", "deliver once"]
+
+    assert.include(summaryAfter(...election).reasons, "votes so far: none")
+    assert.include(summaryAfter(...election, "persist n1").reasons, "votes so far: n1")
+  })
 })

@@ -210,10 +210,13 @@ const withoutLeader = (state: State): ReadonlyArray<string> => {
     const awaited = silent.length === 0 ? "" : `, and waits for ${silent.join(", ")}`
     return [`${id} creates a cluster only once every initial member agrees${awaited}`, ...denials]
   }
+  // A candidate's `granted` holds only the votes of others. Its own vote counts once it is durable.
+  const isOwnVoteDurable = state.durability.persisted >= state.durability.hardStateWrite
+  const votes = role._tag === "Candidate" && isOwnVoteDurable ? [id, ...role.granted] : role.granted
   return [
     ...removal(state),
     `${id} ${phase} in term ${state.term}. It needs a quorum of ${Describe.members(membership)}`,
-    `votes so far: ${role.granted.length === 0 ? "none" : role.granted.join(", ")}`,
+    `votes so far: ${votes.length === 0 ? "none" : votes.join(", ")}`,
     ...denials,
     ...silent.map((other) => `${other} has not responded`)
   ]
