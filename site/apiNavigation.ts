@@ -1,16 +1,11 @@
-/** The index page and the sidebar of the API reference. Both link to the pages that TypeDoc has written. */
-import { existsSync } from "node:fs"
+/** The index page and the sidebar of the API reference. */
 import type { DefaultTheme } from "vitepress"
 import { advanced, front, shortNameOf, type Topics } from "./apiModules.ts"
-
-/** A module with namespaces has a folder of pages. */
-const pageOf = (module: string): string =>
-  existsSync(new URL(`../docs/api/${module}/index.md`, import.meta.url)) ? `${module}/index.md` : `${module}.md`
 
 const sectionsOf = (topics: Topics): Array<DefaultTheme.SidebarItem> =>
   Object.entries(topics).map(([text, modules]) => ({
     text,
-    items: modules.map((module) => ({ text: shortNameOf(module), link: `/api/${pageOf(module)}` }))
+    items: modules.map((module) => ({ text: shortNameOf(module), link: `/api/${module}.md` }))
   }))
 
 export const apiSidebar = (): Array<DefaultTheme.SidebarItem> => [
@@ -22,14 +17,14 @@ const firstSentence = (text: string): string => text.replace(/[.:]\n\n.*|\.\s.*/
 
 export const apiIndex = (descriptionOf: (module: string) => string): string => {
   const row = (module: string) =>
-    `| [${shortNameOf(module)}](./${pageOf(module)}) | ${firstSentence(descriptionOf(module))} |\n`
+    `| [${shortNameOf(module)}](./${module}.md) | ${firstSentence(descriptionOf(module))} |\n`
   const tables = (topics: Topics, heading: string) =>
     Object.entries(topics).map(([topic, modules]) =>
       `${heading} ${topic}\n\n| module | purpose |\n| --- | --- |\n${modules.map(row).join("")}`
     ).join("\n")
   return `# API reference
 
-Define a service with \`Replicated\`, and run it with \`RaftNode\`. The title of each page is its module's import path.
+Define a service with \`Replicated\`, and run it with \`RaftNode\`.
 The [guide](../guide/README.md) has complete programs.
 
 ${tables(front, "##")}

@@ -3,8 +3,11 @@ import { posix } from "node:path"
 import { fileURLToPath } from "node:url"
 import { defineConfig, type MarkdownRenderer } from "vitepress"
 import { apiSidebar } from "../apiNavigation.ts"
+import { linkApiNames } from "../guideLinks.ts"
 import { guideSidebar } from "../guideNavigation.ts"
 import { baseOf, pageOf, targetOf } from "../links.ts"
+import { miniSearch } from "../search.ts"
+import { labelCells, tableStyle } from "../tables.ts"
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
 
@@ -43,8 +46,7 @@ const slugify = (heading: string): string =>
 export default defineConfig({
   title: "effect-raft",
   description: "Embedded Raft consensus for Effect",
-  // A flag in a narrow table cell would otherwise wrap after its dashes.
-  head: [["style", {}, ".vp-doc td:first-child code { display: inline-block; width: max-content; max-width: 16em }"]],
+  head: [["style", {}, tableStyle]],
   srcDir: "../docs",
   rewrites: { "guide/README.md": "guide/index.md" },
   // The examples link to the pages that they serve.
@@ -56,12 +58,13 @@ export default defineConfig({
     // The pages are outside this folder, so they cannot resolve packages in its node_modules.
     resolve: { alias: [{ find: /^vue(\/server-renderer)?$/, replacement: `${pathOf("../node_modules")}/vue$1` }] }
   },
-  markdown: { preConfig: cacheHighlighting, config: rewriteLinks, anchor: { slugify } },
+  markdown: {
+    preConfig: cacheHighlighting,
+    config: (markdown) => void markdown.use(rewriteLinks).use(linkApiNames).use(labelCells),
+    anchor: { slugify }
+  },
   themeConfig: {
-    search: {
-      provider: "local",
-      options: { miniSearch: { searchOptions: { boostDocument: (id: string) => id.startsWith("/guide/") ? 10 : 1 } } }
-    },
+    search: { provider: "local", options: { miniSearch } },
     outline: [2, 3],
     nav: [
       { text: "Guide", link: "/guide/" },
