@@ -27,18 +27,15 @@ const labelOf = ({ isOptional, isStatic, name }: Member): string =>
 
 const oneLine = (text: string): string => text.replaceAll(/\s*\n\s*/g, " ").replaceAll("|", "\\|")
 
-const table = (heading: string, members: ReadonlyArray<Member>): string => {
-  const isDescribed = members.some(({ description }) => description !== "")
-  const typeOf = ({ isOptional, types }: Member) =>
-    types.map(({ text }) => `\`\` ${isOptional ? text.replace(/ \| undefined$/, "") : text} \`\``).join(" ")
-  const rows = [
-    [heading, "type", "description"],
-    ["---", "---", "---"],
-    ...members.map((member) => [`\`${labelOf(member)}\``, typeOf(member), member.description])
-  ]
-  const lines = rows.map((cells) => `| ${cells.slice(0, isDescribed ? 3 : 2).map(oneLine).join(" | ")} |`)
-  return members.length === 0 ? "" : lines.join("\n")
+/** The type shares a cell with the description, because three columns would leave a few words for each line. */
+const row = (member: Member): string => {
+  const types = member.types.map(({ text }) => member.isOptional ? text.replace(/ \| undefined$/, "") : text)
+  const lines = [...types.map((type) => `\`\` ${type} \`\``), member.description].filter((line) => line !== "")
+  return `| \`${labelOf(member)}\` | ${oneLine(lines.join(" <br>"))} |`
 }
+
+const table = (heading: string, members: ReadonlyArray<Member>): string =>
+  members.length === 0 ? "" : [`| ${heading} | description |`, "| --- | --- |", ...members.map(row)].join("\n")
 
 /** A table cell cannot hold a long type, a code block, a list or a table. */
 const fitsRow = ({ description, types }: Member): boolean =>

@@ -1,6 +1,7 @@
 /**
  * Ranks the results of a search. The guide comes first, unless the whole query is the name of an entry in the API
- * reference. Titles and queries that may be names therefore get extra terms, which start with `#` and match exactly.
+ * reference. Titles and queries that may be names therefore get extra terms, which match exactly. Their prefix
+ * `#entry:` is longer than the six edits that a fuzzy match allows, so that no ordinary word matches them.
  *
  * VitePress sends these functions to the browser as text, so they cannot use anything outside their own bodies.
  */
@@ -11,13 +12,13 @@ export const miniSearch = {
       const words = text.split(/[\n\r\p{Z}\p{P}]+/u)
       const name = /^\s*([\w.]+)(\(\))?\s*$/.exec(text)?.[1]
       if (name === undefined) return words
-      if (field === undefined) return [...words, `#${name}`]
+      if (field === undefined) return [...words, `#entry:${name}`]
       if (field !== "title") return words
       // A single word in lower case, such as "backup", is a topic.
       const spellings = [name, name.slice(name.lastIndexOf(".") + 1)].flatMap((each) =>
         /\.|[a-z][A-Z]/.test(each) ? [each, each.toLowerCase()] : /[A-Z]/.test(each) ? [each] : []
       )
-      return [...words, ...new Set(spellings.map((each) => `#${each}`))]
+      return [...words, ...new Set(spellings.map((each) => `#entry:${each}`))]
     },
     processTerm: (term: string): string => term.startsWith("#") ? term : term.toLowerCase()
   },

@@ -18,7 +18,7 @@ export const labelCells = (markdown: MarkdownRenderer): void => {
 export const tableStyle = `
 @media (min-width: 640px) {
   /* A flag in a narrow cell would otherwise wrap after its dashes. */
-  .vp-doc td:first-child code { display: inline-block; width: max-content; max-width: 16em }
+  .vp-doc td:first-child code { display: inline-block; width: max-content; min-width: min-content; max-width: 16em }
 }
 @media (max-width: 639.9px) {
   .vp-doc table thead, .vp-doc table td:empty { display: none }

@@ -50,7 +50,7 @@ const open = (path: string, visitor: (page: Page) => Promise<void>) =>
   Effect.gen(function*() {
     const server = yield* Effect.acquireRelease(
       Effect.promise(() =>
-        preview({ configFile: false, root: dist, build: { outDir: "." }, preview: { host: "127.0.0.1", port: 0 } })
+        preview({ configFile: false, root: site, build: { outDir: dist }, preview: { host: "127.0.0.1", port: 0 } })
       ),
       (server) => Effect.promise(() => server.close())
     )
@@ -94,14 +94,14 @@ describe.each(ifComplete("the site"))("%s", () => {
           "/api/effect-raft/Replicated.html#api-Replicated-command"
         )
         assert.strictEqual(await search(page, "SortedMap"), "/api/effect-raft/SortedMap.html#sortedmap")
-        for (const topic of ["backup", "locks", "rolling upgrade"]) {
+        for (const topic of ["backup", "snapshot", "rolling upgrade"]) {
           assert.match(await search(page, topic), /^\/guide\//)
         }
       }))
 
     it.live("a name in the guide leads to an entry that describes its options and links to its types", () =>
       open("/guide/layers.html", async (page) => {
-        await page.getByRole("link", { name: "RaftNode.serve", exact: true }).first().click()
+        await page.getByRole("link", { name: /^RaftNode\.serve\b/ }).first().click()
         await page.waitForURL(`**${raftNode}#api-RaftNode-serve`)
         const following = (selector: string) => page.locator(`#api-RaftNode-serve ~ ${selector}`).first()
 
