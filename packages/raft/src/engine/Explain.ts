@@ -210,7 +210,7 @@ const withoutLeader = (state: State): ReadonlyArray<string> => {
     const awaited = silent.length === 0 ? "" : `, and waits for ${silent.join(", ")}`
     return [`${id} creates a cluster only once every initial member agrees${awaited}`, ...denials]
   }
-  // A candidate's `granted` holds only the votes of others. Its own vote counts once it is durable.
+  // A candidate's `granted` holds only the votes of others. Its own vote must be durable first.
   const isOwnVoteDurable = state.durability.persisted >= state.durability.hardStateWrite
   const votes = role._tag === "Candidate" && isOwnVoteDurable ? [id, ...role.granted] : role.granted
   return [
