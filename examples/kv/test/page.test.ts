@@ -80,6 +80,17 @@ describe("the dashboard's cluster model", () => {
     assert.deepStrictEqual(Diagnosis.reasons(stuck, now), ["a; b.", "a; b."])
   })
 
+  it("allows for a quorum among the voters that the browser cannot reach", () => {
+    const campaigns: Sample = { ...follows, role: "pre-candidate", leader: null }
+    const stuck = Cluster.addSamples(Cluster.disconnect(three(), "n1"), "n2", recentSamples(campaigns, 5), now)
+
+    assert.strictEqual(
+      Diagnosis.summary(Cluster.disconnect(stuck, "n3"), now),
+      "No quorum, unless the unreachable nodes have one: a leader needs 2 of 3 votes. " +
+        "1 of 3 nodes reachable from this browser."
+    )
+  })
+
   it("reports that its data is old when no node is reachable", () => {
     assert.include(Diagnosis.summary(three(), now + 4000), "last known state")
   })

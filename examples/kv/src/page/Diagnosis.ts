@@ -24,10 +24,13 @@ const withoutQuorum = (nodes: Cluster.Nodes, now: number): ReadonlyArray<Cluster
 }
 
 const withoutLeader = (nodes: Cluster.Nodes, now: number): string => {
-  const [voter] = withoutQuorum(nodes, now)
-  if (voter === undefined) return "No leader."
-  const { length } = votersOf(voter.samples.at(-1))
-  return `No quorum: a leader needs ${Math.floor(length / 2) + 1} of ${Format.counted(length, "vote")}.`
+  const leaderless = withoutQuorum(nodes, now)
+  if (leaderless.length === 0) return "No leader."
+  const { length } = votersOf(leaderless[0]?.samples.at(-1))
+  const needed = Math.floor(length / 2) + 1
+  // The browser may be on the minority's side of a partition.
+  const doubt = length - leaderless.length >= needed ? ", unless the unreachable nodes have one" : ""
+  return `No quorum${doubt}: a leader needs ${needed} of ${Format.counted(length, "vote")}.`
 }
 
 export const summary = (nodes: Cluster.Nodes, now: number): string => {

@@ -123,7 +123,9 @@ class LivePage {
 
   #showReasons(reasons: ReadonlyArray<string>): void {
     const faults = this.#demo?.faults ?? []
-    const heading = ["Without a quorum, the store cannot accept writes or confirm reads.", ...faults].join(" ")
+    const heading = ["Without a quorum, the reachable nodes cannot accept writes or confirm reads.", ...faults].join(
+      " "
+    )
     write(this.#reasons, reasons.length === 0 ? "" : [heading, ...reasons].join("\n"))
   }
 
