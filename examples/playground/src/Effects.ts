@@ -40,25 +40,40 @@ const role: Facts = (activity) => {
   }
 }
 
-const log: Facts = ({ after, before, outputs }) => {
-  const writes = outputs.filter((output) => output._tag === "Write")
-  const kept = Math.min(...writes.map(({ truncateAfter }) => truncateAfter ?? Number.POSITIVE_INFINITY))
-  const restored = outputs.findLast((output) => output._tag === "RestoreSnapshot")?.snapshot.index ?? 0
-  const appended = Math.min(...writes.map(({ append }) => append?.from ?? Number.POSITIVE_INFINITY))
+const writesOf = ({ outputs }: Activity): ReadonlyArray<Output.Write> =>
+  outputs.filter((output) => output._tag === "Write")
+
+/** The last entry of the snapshot that the node installed, or 0. */
+const restoredBy = ({ outputs }: Activity): number =>
+  outputs.findLast((output) => output._tag === "RestoreSnapshot")?.snapshot.index ?? 0
+
+const discards: Facts = (activity) => {
+  const { last } = activity.before.log
+  const kept = Math.min(...writesOf(activity).map(({ truncateAfter }) => truncateAfter ?? last))
+  return kept < last ? [`discarded ${entries(kept + 1, last)}`] : []
+}
+
+const additions: Facts = (activity) => {
+  const { after, before } = activity
+  const restored = restoredBy(activity)
+  const appended = Math.min(...writesOf(activity).map(({ append }) => append?.from ?? Number.POSITIVE_INFINITY))
   const first = Math.max(appended, restored + 1)
   const members = Describe.members(Log.membership(after.log))
-  const { index } = after.snapshot
   return [
-    ...kept < before.log.last ? [`discarded ${entries(kept + 1, before.log.last)}`] : [],
     ...restored > before.snapshot.index ? [`installed a snapshot up to entry ${restored}`] : [],
     ...first <= after.log.last ? [`appended ${entries(first, after.log.last)}`] : [],
-    ...members === Describe.members(Log.membership(before.log)) ? [] : [`adopted the membership ${members}`],
-    ...index > Math.max(before.snapshot.index, restored) ? [`took a snapshot up to entry ${index}`] : []
+    ...members === Describe.members(Log.membership(before.log)) ? [] : [`adopted the membership ${members}`]
   ]
 }
 
 const commit: Facts = ({ after, before }) =>
   after.commit > before.commit ? [`committed up to entry ${after.commit}`] : []
+
+const snapshot: Facts = (activity) => {
+  const { index } = activity.after.snapshot
+  const isNew = index > Math.max(activity.before.snapshot.index, restoredBy(activity))
+  return isNew ? [`took a snapshot up to entry ${index}`] : []
+}
 
 const outcome = (output: Output.Output): string | undefined => {
   switch (output._tag) {
@@ -143,7 +158,7 @@ const activityOf = (turns: ReadonlyArray<Journal.Turn>): ReadonlyArray<Activity>
 const leaderFirst = ({ after: left }: Activity, { after: right }: Activity): number =>
   Number(right.role._tag === "Leader") - Number(left.role._tag === "Leader") || left.id.localeCompare(right.id)
 
-/** The length in characters from which a description omits the changes of logs. */
+/** The length in characters from which a description omits new entries and snapshots. */
 const maxLength = 220
 
 /**
@@ -152,10 +167,11 @@ const maxLength = 220
  */
 const describe = (activities: ReadonlyArray<Activity>): string => {
   const using = (...kinds: ReadonlyArray<Facts>) => clausesOf(activities, kinds).join("; ")
-  const changes = using(role, log, commit, outcomes)
+  const all = [role, discards, additions, commit, snapshot, outcomes]
+  const changes = using(...all)
   if (changes === "") return using(term, tally, messages)
-  if (activities.length === 1) return using(role, log, commit, outcomes, messages)
-  return changes.length < maxLength ? changes : using(role, commit, outcomes) || changes
+  if (activities.length === 1) return using(...all, messages)
+  return changes.length < maxLength ? changes : using(role, discards, commit, outcomes) || changes
 }
 
 /** Completes `cause` to a sentence with its effects. */

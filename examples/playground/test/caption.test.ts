@@ -25,6 +25,16 @@ describe("a caption", () => {
     ])
   })
 
+  it("names the discarded entry of Figure 8, although that step is too long to describe in full", () => {
+    const steps = stepsOf(Lessons.find("replication/figure 8")?.script ?? "")
+    assert.include(steps.at(-2)?.caption, "n2 and n3 each followed n5, discarded entry 2 and committed")
+  })
+
+  it("puts a snapshot after the commit of its entries", () => {
+    const captions = stepsOf(Lessons.find("snapshots/sent in chunks")?.script ?? "").map(({ caption }) => caption)
+    assert.include(captions.join("\n"), "n1 committed up to entry 8 and took a snapshot up to entry 8")
+  })
+
   it("says that a message to a crashed node is lost", () => {
     assert.strictEqual(
       captionAfter("timeout n1", "crash n2", "deliver n1→n2"),
