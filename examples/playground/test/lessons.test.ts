@@ -1,13 +1,21 @@
 import { assert, describe, it } from "@effect/vitest"
+import { readFileSync } from "node:fs"
 import * as Lessons from "../src/Lessons.ts"
 import { stepsOf } from "./steps.ts"
 
 describe("the lessons", () => {
-  it("start with ten in teaching order", () => {
-    const titles = Lessons.course.lessons.map(({ title }) => title)
+  it("start with the scenarios of \"Raft by this code\", with its titles and in its order", () => {
+    const page = new URL("../../../docs/internals/raft-by-this-code.md", import.meta.url)
+    const scenarios = Array.from(
+      readFileSync(page, "utf8").matchAll(/^\*\*(\d+)\. \[(.+?)\]\((.+?)\)\*\*/gm),
+      ([, number, title, path = ""]) => ({
+        title: `${number}. ${title}`,
+        script: readFileSync(new URL(path, page), "utf8")
+      })
+    )
 
-    assert.lengthOf(titles, 10)
-    assert.deepStrictEqual([titles[0], titles[5]], ["1. The first election", "6. Figure 8"])
+    assert.isNotEmpty(scenarios)
+    assert.deepStrictEqual(Lessons.course.lessons.map(({ script, title }) => ({ title, script })), scenarios)
   })
 
   const all = [Lessons.course, ...Lessons.topics].flatMap(({ lessons }) => lessons)
