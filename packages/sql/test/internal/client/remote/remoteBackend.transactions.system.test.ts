@@ -4,6 +4,7 @@ import { Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { Busy, NotLeader } from "effect-raft/RaftError"
 import type { SqlClient } from "effect/sql"
 import * as Route from "../../../../src/internal/member/remote/route.ts"
+import { Strength } from "../../../../src/internal/member/transactions/reservationQueue.ts"
 import type { Backend } from "../../../../src/internal/statements/backend.ts"
 import { responseCodec } from "../../../../src/internal/statements/protocol/messages.ts"
 import { forbidden } from "../../../../src/internal/statements/protocol/rejections.ts"
@@ -148,20 +149,35 @@ it.live.each(["commits", "is interrupted"])(
   "a starving transaction gets a reservation, and releases it when it %s",
   (end) =>
     Effect.gen(function*() {
-      const { member, rows, url } = yield* setup
+      const { member, rows } = yield* setup
+      // On a slow machine, the time of its replays reserves a transaction before its third conflict.
+      let isReserved = false
+      const url = yield* serveWith(member, (backend) => ({
+        execute: (transaction, request) =>
+          Effect.onExit(
+            backend.execute(transaction, request),
+            () => Effect.sync(() => void (isReserved = transaction.strength >= Strength.exclusive))
+          )
+      }))
       const sql = yield* clientOf({ urls: [url], requestTimeout: 30_000 })
       const writers: Array<Fiber.Fiber<unknown, unknown>> = []
       const scope = yield* Effect.scope
       const exit = yield* Effect.exit(sql.withTransaction(Effect.gen(function*() {
         yield* sql`SELECT count(*) FROM t`
         const writer = yield* Effect.forkIn(member`INSERT INTO t VALUES ('other')`, scope)
-        if (writers.push(writer) <= 3) yield* Fiber.await(writer)
+        assert.isAtMost(writers.push(writer), 4)
+        if (!isReserved) yield* Fiber.await(writer)
         else yield* end === "commits" ? Effect.sleep(100) : Effect.interrupt
         yield* sql`INSERT INTO t VALUES ('own')`
       })))
       yield* Fiber.joinAll(writers)
       assert.strictEqual(Exit.isSuccess(exit), end === "commits")
-      assert.deepStrictEqual(yield* rows, ["other", "other", "other", ...end === "commits" ? ["own"] : [], "other"])
+      assert.isTrue(isReserved)
+      assert.deepStrictEqual(yield* rows, [
+        ...writers.slice(1).map(() => "other"),
+        ...end === "commits" ? ["own"] : [],
+        "other"
+      ])
     }).pipe(Effect.scoped)
 )
 
