@@ -23,8 +23,8 @@ const debianGo = ["env", "GO111MODULE=off", "GOPATH=/usr/share/gocode", "CGO_LDF
 
 /** The first of these files that a peer has selects its build command. */
 const builders: Readonly<Record<string, (program: string) => readonly [string, ...ReadonlyArray<string>]>> = {
-  "main.c": (program) => ["cc", "-O2", "-o", program, "main.c", "-lraft", "-luv"],
-  "relay.c": (program) => ["cc", "-O2", "-o", program, "relay.c"],
+  "main.c": (program) => ["cc", "-std=gnu23", "-O2", "-o", program, "main.c", "-lraft", "-luv"],
+  "relay.c": (program) => ["cc", "-std=gnu23", "-O2", "-o", program, "relay.c"],
   "go.mod": (program) => ["go", "build", "-o", program, "."],
   "main.go": (program) => [...debianGo, "build", "-tags", "libsqlite3", "-o", program, "."],
   "Cargo.toml": () => ["cargo", "build", "--release", "--locked", "--target-dir", cache]

@@ -34,9 +34,7 @@ func run(clients int, length time.Duration, call func() error) load {
 	var group sync.WaitGroup
 	var calls atomic.Int64
 	for client := range clients {
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			for now := time.Now(); now.Before(end); {
 				sent := now
 				if err := call(); err != nil {
@@ -48,7 +46,7 @@ func run(clients int, length time.Duration, call func() error) load {
 					all[client] = append(all[client], now.Sub(sent).Microseconds())
 				}
 			}
-		}()
+		})
 	}
 	group.Wait()
 	latencies := slices.Concat(all...)

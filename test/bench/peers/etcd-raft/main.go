@@ -52,11 +52,11 @@ func main() {
 	settle(nodes)
 	command := []byte("xxxxxxxxxxxxxxxx")
 	round := func() {
-		entries := make([]pb.Entry, perRound)
+		entries := make([]*pb.Entry, perRound)
 		for place := range entries {
-			entries[place].Data = command
+			entries[place] = &pb.Entry{Data: command}
 		}
-		check(nodes[0].Step(pb.Message{Type: pb.MsgProp, From: 1, Entries: entries}))
+		check(nodes[0].Step(&pb.Message{Type: pb.MsgProp.Enum(), From: new(uint64(1)), Entries: entries}))
 		settle(nodes)
 		// Compacts the entries that every node has applied.
 		if last := must(nodes[0].log.LastIndex()); last%65536 < uint64(perRound) {
@@ -70,8 +70,10 @@ func main() {
 }
 
 // initialSnapshot is the initial snapshot, which contains only the membership.
-func initialSnapshot() pb.Snapshot {
-	return pb.Snapshot{Metadata: pb.SnapshotMetadata{Index: 1, Term: 1, ConfState: pb.ConfState{Voters: []uint64{1, 2, 3}}}}
+func initialSnapshot() *pb.Snapshot {
+	return &pb.Snapshot{Metadata: &pb.SnapshotMetadata{
+		Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &pb.ConfState{Voters: []uint64{1, 2, 3}},
+	}}
 }
 
 // settle delivers messages until none are left. Writes are instantly durable.
@@ -89,7 +91,7 @@ func settle(nodes []node) {
 			}
 			check(each.log.Append(ready.Entries))
 			for _, message := range ready.Messages {
-				check(nodes[message.To-1].Step(message))
+				check(nodes[message.GetTo()-1].Step(message))
 			}
 			each.Advance(ready)
 		}
