@@ -12,6 +12,7 @@ import { ageOf, commitCodes } from "../../statements/protocol/commitId.ts"
 import { decodeReply, encodeReply } from "../../statements/protocol/replyCodec.ts"
 import type { Reply, Value } from "../../statements/protocol/statement.ts"
 import { ownTable } from "../determinism/authorizer.ts"
+import { runStatement } from "../runStatement.ts"
 
 const commits = `${ownTable}_commits`
 const replies = `${ownTable}_replies`
@@ -110,14 +111,14 @@ export class CommitTable {
   /** Records the reply to a new commit. The caller provides the SQLite transaction. */
   record(id: string, reply: Reply, second: number): void {
     const insert = this.#prepare(`INSERT INTO ${commits} (id, second, reply) VALUES (?, ?, ?)`)
-    const sequence = Number(insert.run(id, second, this.#store(encodeReply(reply))).lastInsertRowid)
+    const sequence = Number(runStatement(insert, id, second, this.#store(encodeReply(reply))).lastInsertRowid)
     if (sequence % period === 0) this.#evict(sequence, second)
   }
 
   /** Deletes the stored replies. The IDs remain, so no repeat is applied. */
   dropReplies(): void {
-    this.#prepare(`UPDATE ${commits} SET reply = NULL`).run()
-    this.#prepare(`DELETE FROM ${replies}`).run()
+    runStatement(this.#prepare(`UPDATE ${commits} SET reply = NULL`))
+    runStatement(this.#prepare(`DELETE FROM ${replies}`))
   }
 
   #isAfterHorizon(id: string): boolean {
@@ -130,8 +131,8 @@ export class CommitTable {
     if (bytes.length <= inlineBytes) return bytes
     if (bytes.length > this.#retention.replyBytes) return null
     const position = Number(this.#value(`SELECT max(position) FROM ${replies}`) ?? 0) + bytes.length
-    this.#prepare(`INSERT INTO ${replies} VALUES (?, ?)`).run(position, bytes)
-    this.#prepare(`DELETE FROM ${replies} WHERE position <= ?`).run(position - this.#retention.totalBytes)
+    runStatement(this.#prepare(`INSERT INTO ${replies} VALUES (?, ?)`), position, bytes)
+    runStatement(this.#prepare(`DELETE FROM ${replies} WHERE position <= ?`), position - this.#retention.totalBytes)
     return position
   }
 
@@ -152,9 +153,9 @@ export class CommitTable {
       else raised.set(age.client, Math.max(age.time, raised.get(age.client) ?? this.#horizon(byTime) ?? 0))
     }
     if (last === 0) return
-    this.#prepare(`DELETE FROM ${commits} WHERE sequence <= ?`).run(last)
+    runStatement(this.#prepare(`DELETE FROM ${commits} WHERE sequence <= ?`), last)
     // Keep the reply at `position`, so that the table is never emptied and positions never repeat.
-    this.#prepare(`DELETE FROM ${replies} WHERE position < ?`).run(position)
+    runStatement(this.#prepare(`DELETE FROM ${replies} WHERE position < ?`), position)
     for (const [scope, horizon] of raised) this.#raise(scope, horizon)
     if (raised.size > (raised.has(bySequence) ? 1 : 0)) this.#evictClients()
   }
@@ -165,14 +166,18 @@ export class CommitTable {
     const excess = Number(this.#value(`SELECT count(*) ${clients}`)) - this.#retention.clients
     if (excess <= 0) return
     const horizon = Number(this.#value(`SELECT horizon ${clients} ORDER BY horizon LIMIT 1 OFFSET ?`, excess - 1))
-    this.#prepare(`DELETE ${clients} AND horizon <= ?`).run(horizon)
+    runStatement(this.#prepare(`DELETE ${clients} AND horizon <= ?`), horizon)
     this.#raise(byTime, horizon)
   }
 
   #raise(scope: string, horizon: number): void {
-    this.#prepare(
-      `INSERT INTO ${horizons} VALUES (?, ?) ON CONFLICT DO UPDATE SET horizon = max(horizon, excluded.horizon)`
-    ).run(scope, horizon)
+    runStatement(
+      this.#prepare(
+        `INSERT INTO ${horizons} VALUES (?, ?) ON CONFLICT DO UPDATE SET horizon = max(horizon, excluded.horizon)`
+      ),
+      scope,
+      horizon
+    )
   }
 
   #horizon(scope: string): number | undefined {

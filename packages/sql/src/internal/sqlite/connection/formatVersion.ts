@@ -19,6 +19,7 @@
 import type { DatabaseSync } from "node:sqlite"
 import type { FormatVersion } from "../../statements/protocol/statement.ts"
 import { ownTable } from "../determinism/authorizer.ts"
+import { runStatement } from "../runStatement.ts"
 import { migrateContent } from "../semantics/legacy/format1/migration.ts"
 import { switchMath } from "../semantics/mathSwitch.ts"
 import { commitSchema } from "./commitTable.ts"
@@ -55,7 +56,9 @@ const upgradeTo2 = (database: DatabaseSync): void => {
 const upgradeTo4 = (database: DatabaseSync): void => {
   const rows = database.prepare(`DELETE FROM ${ownTable} RETURNING *`).all().map((row) => Object.values(row))
   database.exec(`ALTER TABLE ${ownTable} ADD COLUMN version INTEGER NOT NULL`)
-  for (const row of rows) database.prepare(`INSERT INTO ${ownTable} VALUES (${"?, ".repeat(row.length)}4)`).run(...row)
+  for (const row of rows) {
+    runStatement(database.prepare(`INSERT INTO ${ownTable} VALUES (${"?, ".repeat(row.length)}4)`), ...row)
+  }
   database.exec(`ALTER TABLE ${ownTable} ADD COLUMN version4 INTEGER
       CONSTRAINT "this database requires a newer @effect-raft/sql" CHECK (version <> 3)`)
 }

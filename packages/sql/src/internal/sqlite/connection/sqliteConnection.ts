@@ -29,6 +29,7 @@ import {
 import { indexedClock, rejectionOf } from "../determinism/errorClassification.ts"
 import { dateFunctions, install } from "../determinism/sqlFunctions.ts"
 import { TimeAndSeed } from "../determinism/timeAndSeed.ts"
+import { runStatement } from "../runStatement.ts"
 import { keepingCounters } from "../semantics/counters.ts"
 import { conversions } from "../semantics/legacy/format1/functions.ts"
 import * as Format1 from "../semantics/legacy/format1/statements.ts"
@@ -267,7 +268,7 @@ export class SqliteConnection {
 
   /** Runs an internal statement. */
   control(sql: string, ...values: ReadonlyArray<number | string | null>): void {
-    this.#prepareInternal(sql).run(...values)
+    runStatement(this.#prepareInternal(sql), ...values)
   }
 
   #prepareInternal(sql: string): StatementSync {
@@ -393,8 +394,10 @@ export class SqliteConnection {
 
   #start(request: Request, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
     const prepared = this.#prepare(request.sql, source, isCached)
-    const { altered, named, previousStatementFunction, tables } = prepared.access
-    if (isAlone && previousStatementFunction !== undefined) throw new Error(counterDenial(previousStatementFunction))
+    const { altered, named, previousStatementFunction: counter, tables } = prepared.access
+    // SQLite 3.54 also reports the calls in the defaults of a statement's tables, which earlier versions allow.
+    const isCalled = counter !== undefined && request.sql.toLowerCase().includes(counter)
+    if (isAlone && isCalled) throw new Error(counterDenial(counter))
     for (const table of tables) this.touched.add(table)
     for (const table of named) this.touched.add(table)
     for (const table of altered) this.touched.add(table)

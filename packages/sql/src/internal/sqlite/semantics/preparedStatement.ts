@@ -6,6 +6,7 @@ import { keysOf } from "../../statements/protocol/numberedKeys.ts"
 import type { Request, ResultSet, Row, Value } from "../../statements/protocol/statement.ts"
 import { maxResultBytes, memoryOf, recordOf, ResultTooLarge } from "../compiled/rowChunks.ts"
 import type { StatementAccess } from "../compiled/statementAccess.ts"
+import { runStatement } from "../runStatement.ts"
 import type { RowIdRisk } from "./transientRowIds.ts"
 
 /** Replaces empty blobs in parameters. Node up to 24.14 binds an empty blob as NULL if no memory backs it. */
@@ -53,17 +54,19 @@ export class PreparedStatement {
   execute(request: Request, isCapped: boolean): ResultSet {
     const { bigints, form, params } = request
     const statement = this.#statement
-    statement.setReadBigInts(bigints)
     if (this.hasColumns) {
+      statement.setReadBigInts(bigints)
       const isIterated = isCapped || form === "numbered"
       statement.setReturnArrays(isIterated || form === "values")
       if (!isIterated) return { rows: statement.all(...bindable(params)) }
       return { rows: this.#collect(request, isCapped ? maxResultBytes : Infinity) }
     }
-    const { changes, lastInsertRowid } = statement.run(...bindable(params))
+    const { changes, lastInsertRowid } = runStatement(statement, ...bindable(params))
     if (form === "rows" || form === "values") return { rows: [] }
     // Report 0 changes unless the statement is DML. SQLite would report the previous statement's count.
-    return { rows: [], written: { changes: this.kind === "change" ? changes : 0, lastInsertRowid } }
+    const typed = (value: number | bigint) => bigints ? value : Number(value)
+    const written = { changes: this.kind === "change" ? typed(changes) : 0, lastInsertRowid: typed(lastInsertRowid) }
+    return { rows: [], written }
   }
 
   iterate({ bigints, form, hasHeader, params }: Request): Iterator<Row> {

@@ -31,6 +31,7 @@ import { inspectFile, sizeOfFile } from "../files/inspectFile.ts"
 import { type Category, setAside } from "../files/setAside.ts"
 import { WriteDetector } from "../files/writeDetector.ts"
 import { assertPagesIntact } from "../integrity/integrity.ts"
+import { runStatement } from "../runStatement.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 
 /** Owner-only permissions, because the files contain application data. */
@@ -180,7 +181,7 @@ export class FileStore implements Store {
     const part = `${temporaryPath(this.#file)}-0`
     const descriptor = openSync(part, "w", fileMode)
     try {
-      database.prepare("VACUUM INTO ?").run(part)
+      runStatement(database.prepare("VACUUM INTO ?"), part)
       this.checkpointer?.verify()
       prepareReplacement(part)
       fsyncSync(descriptor)
@@ -239,7 +240,7 @@ export class FileStore implements Store {
  * the sender's disk ID, so that the file is still recognized after a crash during a restore.
  */
 const prepareReplacement = (file: string, log?: number | null): void => closing(new DatabaseSync(file), (database) => {
-  if (log !== undefined) database.prepare(`UPDATE ${ownTable} SET log = ?`).run(log)
+  if (log !== undefined) runStatement(database.prepare(`UPDATE ${ownTable} SET log = ?`), log)
   database.exec("PRAGMA journal_mode = WAL")
 })
 

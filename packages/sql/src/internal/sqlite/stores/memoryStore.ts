@@ -1,6 +1,7 @@
 /** An in-memory `Store`. */
 import { DatabaseSync } from "node:sqlite"
 import { closing } from "../briefAccess.ts"
+import { runStatement } from "../runStatement.ts"
 import * as Serialization from "../versions/serialization.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 
@@ -50,7 +51,7 @@ export class MemoryStore implements Store {
     // Vacuum into a `memdb` database, which both connections can open. It is freed when `copy` closes.
     const name = "file:/effect-raft-vacuum?vfs=memdb"
     closing(new DatabaseSync(name), (copy) => {
-      database.prepare("VACUUM INTO ?").run(name)
+      runStatement(database.prepare("VACUUM INTO ?"), name)
       this.#next = copy.serialize()
     })
   }

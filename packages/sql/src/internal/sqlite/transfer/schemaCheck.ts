@@ -7,6 +7,7 @@ import { ownTable, tableDenial } from "../determinism/authorizer.ts"
 import { isDeterministic } from "../determinism/errorClassification.ts"
 import { localReadDenial } from "../determinism/unreportedReads.ts"
 import { inexactColumns, inexactDefaultDenial } from "../integrity/inexactDefault.ts"
+import { runStatement } from "../runStatement.ts"
 import { schemaDenial } from "../semantics/unsupportedSchema.ts"
 import { adviceFor, type Definition, howToEdit, howToRebuild } from "./advice.ts"
 import { isInternal, isReplica } from "./internalTables.ts"
@@ -143,7 +144,7 @@ const creationErrorsOf = (
   for (const definition of definitions) {
     if (definition.isVirtual || definition.type !== "table" && definition.type !== "index") continue
     try {
-      empty.prepare(definition.sql).run()
+      runStatement(empty.prepare(definition.sql))
     } catch (error) {
       // Skip an index whose table could not be created, because that table's error is already recorded.
       if (!Realms.messageOf(error).startsWith("no such table")) errors.set(definition, Realms.messageOf(error))

@@ -30,7 +30,7 @@ export const isOn = (argument: string): boolean => /^(?:on|yes|true|\+?0*[1-9]\d
 
 /**
  * Whether SQLite reads a pragma's argument as true. SQLite parses a number as a 32-bit integer and tests its lowest
- * byte.
+ * byte. SQLite 3.54 tests all of them, so it differs for multiples of 256.
  */
 export const isOnInSqlite = (tokens: ReadonlyArray<Token>): boolean => {
   // Drop an unquoted plus sign and read `==` as `=`, as SQLite's parser does.

@@ -10,6 +10,7 @@
  */
 import { constants, DatabaseSync } from "node:sqlite"
 import { KeyPragmas, keysPragma, type Observed } from "../../client/requests/keyPragmas.ts"
+import { runStatement } from "../../sqlite/runStatement.ts"
 import { finalNameOf, literal, quote, scan } from "../../statements/parsing/scanner.ts"
 import { isDropTable, kindOf } from "../../statements/parsing/statementKind.ts"
 import type { Request } from "../../statements/protocol/statement.ts"
@@ -78,7 +79,7 @@ class LocalSchema {
     // Skip the recursion of a `CREATE TABLE … AS`, which may never end.
     this.database.setAuthorizer((action) => action === SQLITE_RECURSIVE ? SQLITE_IGNORE : SQLITE_OK)
     try {
-      this.database.prepare(sql).run()
+      runStatement(this.database.prepare(sql))
     } catch {
       // Either SQLite creates this table itself, or the member will report the error.
     }

@@ -3,7 +3,8 @@ import { DatabaseSync } from "node:sqlite"
 import { isOnInSqlite } from "../../../../src/internal/statements/parsing/pragma.ts"
 import { tokensOf } from "../../../../src/internal/statements/parsing/scanner.ts"
 
-const numbers = "0 1 007 255 256 257 1.0 0.9 .5 1e+3 0x0 0XA 0x100 0x80000001 2147483647 2147483649 99999999999"
+// Multiples of 256 are left out, because SQLite reads them as true only from 3.54.
+const numbers = "0 1 007 255 257 1.0 0.9 .5 1e+3 0x0 0XA 0x80000001 2147483647 2147483649 99999999999"
   .split(" ").flatMap((each) => [each, `+${each}`, `-${each}`])
 const values = [...numbers, "ON", "off", "Yes", "no", "true", "false", "full", "only"]
   .flatMap((each) => [each, `'${each}'`, `"${each}"`, `[${each}]`, `' ${each}'`, `'=${each}'`, `'${each}z'`])
