@@ -5,7 +5,6 @@
  * git, it builds the packages into `dist`, which the root manifest's dependencies point to.
  */
 import { execFileSync } from "node:child_process"
-import { mkdirSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { assemblePackage } from "./packaging/assemblePackage.ts"
 import { folders, linkPackage, linkStableDrizzle, manifestOf } from "./packaging/packages.ts"
@@ -15,8 +14,6 @@ const run = (command: string, ...args: ReadonlyArray<string>) =>
 
 if (!process.env["npm_config_user_agent"]?.startsWith("npm/")) {
   run("effect-tsgo", "patch")
-  // The project's Node.js has no folder for global packages, and the npx of npm 10.8 fails without one.
-  mkdirSync("node_modules/node/lib", { recursive: true })
 } else {
   const sources = folders.map((folder) => join("packages", folder))
   for (const source of sources) linkPackage(".", manifestOf(source).name, resolve(source))

@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 90
     # `.ci/tools` needs root on Debian, and the runner itself is Ubuntu with an unprivileged user.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # Tests create namespaces, mount small disks, and wait for orphaned processes to be reaped.
       options: --privileged --init
     steps:

@@ -7,16 +7,16 @@
 # The HTTP port is published on localhost only, because the routes are not authenticated. Inspect the cluster with
 # `docker exec jobs npx effect-raft status`. Docker restarts a node after any exit; in a crash loop, see `docker logs jobs`.
 
-FROM node:24-slim AS packages
+FROM node:26-slim AS packages
 WORKDIR /repository
 COPY . .
 RUN npx -y pnpm@12 packages
 
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /app
 COPY --from=packages /repository/dist/*.tgz packages/
 RUN npm init --yes --init-type=module > /dev/null \
- && npm install effect@4.2.1 @effect/platform-node@4.2.1 ./packages/*.tgz
+ && npm install effect@4.2.3 @effect/platform-node@4.2.3 ./packages/*.tgz
 COPY examples/jobs/src src
 
 # A new volume inherits this directory's owner. Without a volume, the data is lost with the container.

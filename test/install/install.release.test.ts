@@ -24,7 +24,7 @@ const project = Effect.tap(
 const timeout = 1_200_000
 
 /** The tools that users typically install next, in one command. */
-const tools = ["typescript", "@effect/platform-node", "vitest", "@effect/vitest", "@types/node@24"]
+const tools = ["typescript", "@effect/platform-node", "vitest", "@effect/vitest", "@types/node@26"]
 
 /** Runs the given major version of npm. Fails if npm does. */
 const npm = (version: number, directory: string, command: string, ...args: ReadonlyArray<string>) =>
@@ -84,7 +84,7 @@ describe("an empty project", () => {
     () =>
       Effect.gen(function*() {
         const directory = yield* project
-        yield* run(directory, "npx", "-y", "pnpm@12", "add", ...oldest, "@types/node@24", ...yield* tarballs)
+        yield* run(directory, "npx", "-y", "pnpm@12", "add", ...oldest, "@types/node@26", ...yield* tarballs)
         yield* runReadmesOnOldestEffect(directory)
         runRehearsal(directory)
       }),

@@ -35,13 +35,13 @@ export const prepare = Effect.fnUntraced(function*(options: Options) {
   const { events, library, logs, seed } = options
   rmSync(logs, { recursive: true, force: true })
   mkdirSync(logs, { recursive: true })
-  const node = events.includes("node") ? Binaries.node(Binaries.nodeVersions.newest) : process.execPath
+  const node = events.includes("node") ? Binaries.node(Binaries.nodeVersions.previous) : process.execPath
   const initial = events.includes("upgrade") ? yield* Library.released : library
   const importer = events.includes("finalize") ? yield* Library.beforeLevel2 : initial
-  const cluster = yield* Cluster.make(options, importer, initial)
+  const cluster = yield* Cluster.make(options, importer, initial, node)
   const ready = Effect.andThen(cluster.ready, options.records === 0 ? Effect.void : importRecords(cluster))
   yield* Effect.timeout(Effect.raceFirst(ready, cluster.crashed), options.limitMillis)
-  const operations = Events.on(cluster, library, node)
+  const operations = Events.on(cluster, library, process.execPath)
   const order = yield* Random.withSeed(Events.shuffle(events), seed)
   return {
     cluster,

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os"
 const pathOf = (name: string, ...args: ReadonlyArray<string>): string =>
   execFileSync("npx", ["-y", name, ...args], { cwd: tmpdir(), encoding: "utf8", timeout: 500_000 }).trim()
 
-/** Each of these releases has another SQLite. `oldest` is the first that `@effect-raft/sql` supports. */
-export const nodeVersions = { oldest: "24.10.0", earlier: "24.14.0", newest: "26.15.1" } as const
+/** A cluster is upgraded from `previous` or `earlier` to the required Node. Each release has another SQLite. */
+export const nodeVersions = { previous: "24.21.0", earlier: "24.14.0", newest: "26.15.1" } as const
 
 export const node = (version: string): string => pathOf(`node@${version}`, "-p", "process.execPath")
 

@@ -102,7 +102,7 @@ describe.each([["Bun", bun, []], ["Deno", deno, ["run", "-A"]]])("on %s", (_, ex
 it.each([
   ["Bun", bun, "-e"],
   ["Deno", deno, "eval"],
-  ["the newest Node", Binaries.node(Binaries.nodeVersions.newest), "-e"]
+  ["the previous Node", Binaries.node(Binaries.nodeVersions.previous), "-e"]
 ])("handlers are sealed on %s", (_, executable, flag) => {
   const code = `import("./sealProgram.ts").then(({ run }) => run()).then(console.log)`
   assert.strictEqual(

@@ -91,7 +91,7 @@ export const clients: Table = {
     { name: ours, settings: "`Replicated.client` and `RaftNode`, all defaults", enter: enterOurs },
     {
       name: etcd,
-      settings: "Debian's server package, all defaults, with the Go client 3.5. A single client calls the leader, and "
+      settings: "Debian's server package, all defaults, with the Go client 3.7. A single client calls the leader, and "
         + "several call all members in turn",
       prepare: prepareEtcd,
       enter: enterEtcd

@@ -112,7 +112,7 @@ export const raftLibraries = (roundTrip: number): ReadonlyArray<Subject> => [
     roundTrip,
     "hashicorp-raft",
     hashicorp,
-    "1.7, `raft-boltdb` with fsync and without freelist sync, its own TCP transport, batched apply, 1024 entries per message, a log cache of 16,384 entries; "
+    "1.8, `raft-boltdb` with fsync and without freelist sync, its own TCP transport, batched apply, 1024 entries per message, a log cache of 16,384 entries; "
       + "a snapshot every 50,000 entries, 10,000 retained"
   )
 ]

@@ -49,12 +49,12 @@ export const engine: Table = {
       measure: (options) => measure(options, (args) => node(program, args))
     },
     peer("noraft", noraft, "0.7, formerly raftbare; no payloads and no limits"),
-    peer("raft-io", raftIo, "0.3, in-memory log, up to 1024 entries per message"),
+    peer("raft-io", raftIo, "1.0, in-memory log, up to 1024 entries per message"),
     peer("yggr-core", yggr, "0.1, one batch of proposals per round"),
     peer(
       "etcd-raft",
       etcd,
-      "3.6, `RawNode` with `MemoryStorage`, one proposal message per round, no message splitting"
+      "3.7, `RawNode` with `MemoryStorage`, one proposal message per round, no message splitting"
     )
   ]
 }
