@@ -35,6 +35,11 @@ export class StatementAccess {
   readsInternals = false
   /** The tables whose `rank` column it reads. */
   readonly ranked = new Set<string>()
+  readonly sql: string
+
+  constructor(sql: string) {
+    this.sql = sql
+  }
 
   record({ action, first, second, trigger }: Action): void {
     const name = first ?? ""
@@ -72,7 +77,8 @@ export class StatementAccess {
   }
 
   /** Records the new name in `ALTER TABLE ... RENAME TO`, which SQLite does not report. */
-  recordRename(sql: string): void {
+  recordRename(): void {
+    const { sql } = this
     const tokens = tokensOf(sql)
     const name = tokens.find((_, at) => tokens[at - 2]?.word === "rename" && tokens[at - 1]?.word === "to")
     if (name !== undefined) this.named.add(unquoted({ ...name, word: textOf(sql, [name]) }))

@@ -13,6 +13,7 @@ import type {
   Value
 } from "../../statements/protocol/statement.ts"
 import { hasStatistics, virtualTables } from "../catalog.ts"
+import { isDefaultCall } from "../compiled/defaultCalls.ts"
 import { maxResultBytes, take } from "../compiled/rowChunks.ts"
 import { StatementAccess } from "../compiled/statementAccess.ts"
 import {
@@ -158,6 +159,9 @@ export class SqliteConnection {
     if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
     // Do not record row capture in `StatementAccess`, which stays cached after the checked command has ended.
     if (isRowCapture(compiled)) return constants.SQLITE_OK
+    // SQLite compiles a running statement again after a schema change.
+    const sql = this.#compiling?.sql ?? this.#running?.access.sql
+    if (sql !== undefined && isDefaultCall(compiled, sql)) return constants.SQLITE_OK
     // A virtual table may compile its internal writes during a read, but only once per connection. Denying them would
     // fail the read only on the nodes that have not compiled them yet.
     const isForModule = this.#version >= 2 && source === "transactionRead" && this.#running !== undefined &&
@@ -394,10 +398,8 @@ export class SqliteConnection {
 
   #start(request: Request, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
     const prepared = this.#prepare(request.sql, source, isCached)
-    const { altered, named, previousStatementFunction: counter, tables } = prepared.access
-    // SQLite 3.54 also reports the calls in the defaults of a statement's tables, which earlier versions allow.
-    const isCalled = counter !== undefined && request.sql.toLowerCase().includes(counter)
-    if (isAlone && isCalled) throw new Error(counterDenial(counter))
+    const { altered, named, previousStatementFunction, tables } = prepared.access
+    if (isAlone && previousStatementFunction !== undefined) throw new Error(counterDenial(previousStatementFunction))
     for (const table of tables) this.touched.add(table)
     for (const table of named) this.touched.add(table)
     for (const table of altered) this.touched.add(table)
@@ -544,8 +546,8 @@ export class SqliteConnection {
   }
 
   #compile(sql: string, kind: StatementKind): PreparedStatement {
-    const access = new StatementAccess()
-    if (kind === "schema") access.recordRename(sql)
+    const access = new StatementAccess(sql)
+    if (kind === "schema") access.recordRename()
     this.#compiling = access
     try {
       return new PreparedStatement(this.database.prepare(sql), kind, access)

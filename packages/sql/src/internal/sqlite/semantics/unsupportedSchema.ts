@@ -7,8 +7,8 @@ import { dateCalls, readsClock, rowExpressions, usesTimeZone } from "./dateExpre
 export const clockDenial = "an index, a generated column or a CHECK may not depend on the time of a statement"
 
 /**
- * Finds a node-local function or table. SQLite authorizes a trigger's body only when the trigger is used, and never
- * authorizes a column's default.
+ * Finds a node-local function or table. SQLite authorizes a trigger's body only when the trigger is used, and
+ * members ignore its reports of a column's default.
  */
 const localUse = (tokens: ReadonlyArray<Token>): string | undefined => {
   for (const [at, token] of tokens.entries()) {

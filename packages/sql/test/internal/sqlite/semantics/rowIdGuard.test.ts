@@ -84,9 +84,7 @@ it.each([
 
 it("a table's first large row ID does not disturb a counter in a default", () => {
   const one = new OneDatabase(undefined, 2)
-  // SQLite 3.54 reports a default's calls to the authorizer, so they work only in a batch.
-  const create = "CREATE TABLE t (id INTEGER PRIMARY KEY, n DEFAULT (last_insert_rowid() || changes()))"
-  one.apply(command(request("SELECT 1"), request(create)))
+  one.run("CREATE TABLE t (id INTEGER PRIMARY KEY, n DEFAULT (last_insert_rowid() || changes()))")
   const steps = ["INSERT INTO t (id) VALUES (4)", "DELETE FROM t WHERE 0", "REPLACE INTO t (id) VALUES (1 << 40)"]
   one.apply(command(...steps.map((sql) => request(sql))))
   assert.strictEqual(one.value("SELECT n FROM t WHERE id > 4"), "40")
