@@ -39,7 +39,7 @@ export class BodyReader {
       // HTTP/1.0 clients must not get a 100 Continue, even if they send `Expect`.
       if (request.headers.expect !== undefined && request.httpVersion !== "1.0") response.writeContinue()
       // Fast path: most bodies are small and arrive together with the headers.
-      if (request.readableLength === contentLength) return decode(request.read() ?? Buffer.alloc(0))
+      if (request.readableLength === contentLength) return decode(request.read(contentLength) ?? Buffer.alloc(0))
       if (request.destroyed) return Effect.fail(disconnected)
       return Effect.raceFirst(this.#collect(request, maxBytes), Deferred.await(broken))
     })

@@ -164,8 +164,8 @@ const write = (response: Http.ServerResponse, { body, headers, status }: Reply.R
 }
 
 /** Disconnects a client that reads none of its pending data before the timeout. */
-const setReadTimeout = ({ socket }: Http.ServerResponse, { reader }: Timeouts): void => {
-  if (socket !== null && socket.writableLength > 0) socket.setTimeout(reader)
+const setReadTimeout = ({ socket, writableLength }: Http.ServerResponse, { reader }: Timeouts): void => {
+  if (writableLength > 0) socket?.setTimeout(reader)
 }
 
 /** Sends a streaming response with backpressure, until the stream ends or the client disconnects. */
