@@ -8,8 +8,8 @@ export const roundTrip = 2
 export const fsync = 5
 
 /** Runs a program. Fibers are rarely preempted, as with Effect's own scheduler. */
-export const simulate = <A, E>(program: Effect.Effect<A, E, Scope.Scope>): A => {
-  const { ending } = Simulation.run(program, { seed: 1, maxOperations: 4096, maxSteps: 10_000_000 })
+export const simulate = <A, E>(program: Effect.Effect<A, E, Scope.Scope>, seed = 1): A => {
+  const { ending } = Simulation.run(program, { seed, maxOperations: 4096, maxSteps: 10_000_000 })
   if (ending._tag !== "Done") throw new Error(`the simulation ended with ${ending._tag}`)
   return Effect.runSync(ending.exit)
 }
