@@ -2,17 +2,22 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schedule } from "effect"
 import { MemoryNetwork, Operator, type Raft } from "effect-raft"
+import { execFileSync } from "node:child_process"
 import { existsSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { vi } from "vitest"
 import { eventually } from "../../../../../test/fixtures/eventually.ts"
+import * as Binaries from "../../../../../test/runtimes/binaries.ts"
 import { Database } from "../../../src/internal/sqlite/database/database.ts"
 import { MemoryStore } from "../../../src/internal/sqlite/stores/memoryStore.ts"
+import * as Runtime from "../../../src/internal/sqlite/versions/runtime.ts"
 import { encode, encodeV2 } from "../../../src/internal/statements/protocol/commandCodec.ts"
 import { pack } from "../../../src/internal/statements/protocol/packedCommands.ts"
+import * as WorkerCommand from "../../../src/internal/workers/workerCommand.ts"
 import { command, request } from "../../OneDatabase.ts"
 import { clientOf, serve } from "../../route.ts"
-import { cluster, crashing, endlessIf, reasonOf } from "../../runaway.ts"
+import { cluster, crashBusyWorkers, endlessIf, reasonOf } from "../../runaway.ts"
 
 interface Node {
   readonly raft: Raft.Raft["Service"]
@@ -72,10 +77,11 @@ it.live(
   "an entry that crashes the writer repeatedly is stuck: writes fail until it is skipped",
   () =>
     Effect.gen(function*() {
-      const nodes = yield* cluster(["n1"])
+      const nodes = yield* cluster(["n1"], { statementTimeout: "10 minutes" })
       const node = yield* nodes.start("n1")
       yield* node.sql`CREATE TABLE t (n)`
-      const { index, message } = yield* poison([node], `INSERT INTO t ${crashing}`)
+      yield* crashBusyWorkers
+      const { index, message } = yield* poison([node], `INSERT INTO t ${endlessIf("1")}`)
       assert.include(message, "crashes SQLite")
       assert.strictEqual(yield* reasonOf(node.sql`INSERT INTO t VALUES (1)`), "LockTimeoutError")
       yield* (yield* connect(nodes)).node("n1").skipEntry!(index)
@@ -238,6 +244,11 @@ it.live(
 
 it.live("a rebuild from the log skips an entry again if the log itself breaks the index", () =>
   Effect.gen(function*() {
+    // SQLite 3.54 keeps this index intact, so the workers run an earlier version.
+    const node = Binaries.node(Binaries.nodeVersions.previous)
+    const version = execFileSync(node, ["-p", "process.versions.sqlite"], { encoding: "utf8" }).trim()
+    using _executable = vi.spyOn(WorkerCommand, "executable").mockReturnValue(node)
+    using _version = vi.spyOn(Runtime, "version", "get").mockReturnValue(version)
     const nodes = yield* cluster(["n1"])
     const first = yield* nodes.start("n1")
     yield* first.sql`CREATE TABLE t AS SELECT 1 AS n`

@@ -3,7 +3,7 @@ import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
 import { clientOf, serve } from "../../route.ts"
-import { crashing, endless, endlessIf, reasonOf, startAlone } from "../../runaway.ts"
+import { crashBusyWorkers, endless, endlessIf, reasonOf, startAlone } from "../../runaway.ts"
 
 it.live("a statement that never ends times out on every path, and the next statement is answered", () =>
   Effect.gen(function*() {
@@ -66,11 +66,12 @@ it.live("cancelling the writer under load loses no command, reply or open transa
 
 it.live("a statement that crashes SQLite fails, and statements sent with it succeed", () =>
   Effect.gen(function*() {
-    const { sql } = yield* startAlone()
+    const { sql } = yield* startAlone({ statementTimeout: Number.POSITIVE_INFINITY })
+    yield* crashBusyWorkers
     for (const isTransaction of [false, true]) {
       const run = <A, E>(effect: Effect.Effect<A, E>) => isTransaction ? sql.withTransaction(effect) : effect
       const [before, error, after] = yield* Effect.all(
-        [run(sql`SELECT 1`.values), Effect.flip(run(sql.unsafe(crashing))), run(sql`SELECT 2`.values)],
+        [run(sql`SELECT 1`.values), Effect.flip(run(sql.unsafe(endless))), run(sql`SELECT 2`.values)],
         { concurrency: "unbounded" }
       )
       assert.deepStrictEqual([before, error.reason._tag, after], [[[1]], "UnknownError", [[2]]])
@@ -96,7 +97,9 @@ it.live("an endless write times out in its trial on every path, and is not logge
         "StatementTimeoutError"
       )
     }
-    assert.strictEqual(yield* reasonOf(sql.unsafe(`INSERT INTO t ${crashing}`)), "UnknownError")
+    yield* crashBusyWorkers
+    const crashing = Effect.provideService(sql.unsafe(insert, [1]), Sql.StatementTimeout, 600_000)
+    assert.strictEqual(yield* reasonOf(crashing), "UnknownError")
     assert.deepStrictEqual(yield* sql`SELECT count(*) FROM t`.values, [[3]])
     assert.deepStrictEqual((yield* raft.status).alarms, [])
   }).pipe(Effect.scoped))
