@@ -15,9 +15,10 @@ import * as Runtime from "../../../src/internal/sqlite/versions/runtime.ts"
 import { encode, encodeV2 } from "../../../src/internal/statements/protocol/commandCodec.ts"
 import { pack } from "../../../src/internal/statements/protocol/packedCommands.ts"
 import * as WorkerCommand from "../../../src/internal/workers/workerCommand.ts"
+import { crashBusyWorkers } from "../../crashBusyWorkers.ts"
 import { command, request } from "../../OneDatabase.ts"
 import { clientOf, serve } from "../../route.ts"
-import { cluster, crashBusyWorkers, endlessIf, reasonOf } from "../../runaway.ts"
+import { cluster, endlessIf, reasonOf } from "../../runaway.ts"
 
 interface Node {
   readonly raft: Raft.Raft["Service"]

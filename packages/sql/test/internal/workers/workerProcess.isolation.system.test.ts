@@ -2,8 +2,9 @@
 import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
+import { crashBusyWorkers } from "../../crashBusyWorkers.ts"
 import { clientOf, serve } from "../../route.ts"
-import { crashBusyWorkers, endless, endlessIf, reasonOf, startAlone } from "../../runaway.ts"
+import { endless, endlessIf, reasonOf, startAlone } from "../../runaway.ts"
 
 it.live("a statement that never ends times out on every path, and the next statement is answered", () =>
   Effect.gen(function*() {

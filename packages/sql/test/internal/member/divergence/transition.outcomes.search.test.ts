@@ -185,7 +185,8 @@ it.effect("a member that has recomputed a write does not make its result the clu
     const stale = Effect.provideService(sql.unsafe(values), Consistency, { consistency: "stale" })
     yield* Effect.repeat(Effect.delay(stale, 1), { until: (rows) => rows.length > 0 })
     yield* Effect.andThen(node("n1").stop, Effect.sleep("20 seconds"))
-    yield* Effect.flip(sql.unsafe(values))
+    // Whether the member serves queries depends on whether the first verdict has preceded the stop.
+    yield* Effect.flip(sql`DELETE FROM t WHERE 0`)
     assert.isNotEmpty(logged(/Start every member that is down/))
     yield* start("n1", 17)
     assert.deepStrictEqual(yield* everywhere(values), [[15], [15]])

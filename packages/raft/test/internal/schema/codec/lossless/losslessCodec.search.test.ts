@@ -228,7 +228,10 @@ describe("a union whose members share a JSON value", () => {
       const schema = Schema.Union([Schema.String, Schema.FiniteFromString])
       const { localResult, ...encoded } = yield* quiet(exchange({ schema, sent: 1, declared: 1 }))
       assert.deepStrictEqual(localResult, Exit.succeed(1))
-      for (const [path, exit] of Object.entries(encoded)) assert.match(String(exit), /would lose/, path)
+      // An HTTP client does not get the message of an exception on the node.
+      for (const [path, exit] of Object.entries(encoded)) {
+        assert.match(String(exit), /payload/i.test(path) ? /would lose/ : /the node's log has its message/, path)
+      }
     }))
 
   it("allows a member's own transformation to change a value", () => {
