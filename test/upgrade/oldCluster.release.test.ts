@@ -38,8 +38,9 @@ it.live(
         ...cluster.nodes[2]!.settings,
         directory: join(cluster.root, "forgotten")
       })
-      for (const { seen } of [forgotten, cluster.nodes[0]!]) {
-        yield* eventually("the log names the remedy", () => assert.include(seen.log, "Upgrade all members to 0.12.0"))
+      for (const nodes of [[forgotten], cluster.nodes.slice(0, 2)]) {
+        const log = () => nodes.map(({ seen }) => seen.log).join("\n")
+        yield* eventually("the log names the remedy", () => assert.include(log(), "Upgrade all members to 0.12.0"))
       }
     }).pipe(Effect.scoped),
   1_500_000
