@@ -3,24 +3,32 @@
  * or uses the table. A command must have the same outcome with every version, so members ignore these reports.
  */
 import { constants } from "node:sqlite"
-import { listAt, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
-import { type Action, functionDenial } from "../determinism/authorizer.ts"
+import { listAt, tokensOf } from "../../statements/parsing/scanner.ts"
+import type { Action } from "../determinism/authorizer.ts"
 
-/** Whether calling the function can get a statement rejected. Only those are worth a scan of the SQL. */
-const isRestricted = (name: string): boolean =>
-  name === "last_insert_rowid" || name === "changes" || functionDenial(name) !== undefined
+/**
+ * The functions whose report can change an outcome. No denied function with an argument belongs here, because FTS4 can
+ * call such a function without a statement naming it.
+ */
+const affected = new Set(
+  "changes fts5_source_id last_insert_rowid random randomblob sqlite_source_id sqlite_version total_changes".split(" ")
+)
 
-const callsOutsideDefaults = (sql: string, name: string): boolean => {
+const withoutDefaults = (sql: string): string => {
   const tokens = tokensOf(sql)
-  for (let at = 0; at < tokens.length; at++) {
-    if (tokens[at + 1]?.word !== "(") continue
-    if (tokens[at]?.word === "default") at = listAt(tokens, at + 1).close
-    else if (unquoted(tokens[at]) === name) return true
+  // Other statements have no defaults, and the scanner can misread a parameter such as `$a(default)`.
+  if (!["create", "alter"].includes(tokens[0]?.word ?? "") || tokens.some(({ word }) => word === "select")) return sql
+  let text = ""
+  let copied = 0
+  for (const [at, { end, word }] of tokens.entries()) {
+    if (word !== "default" || tokens[at + 1]?.word !== "(") continue
+    text += sql.slice(copied, end)
+    copied = tokens[listAt(tokens, at + 1).close]?.end ?? end
   }
-  return false
+  return text + sql.slice(copied)
 }
 
-/** Whether an action that SQLite reports while it compiles `sql` is a restricted call in a default. */
+/** Whether SQLite reports a call that `sql` itself cannot contain, because only a default can have the name. */
 export const isDefaultCall = ({ action, second, trigger }: Action, sql: string): boolean =>
-  action === constants.SQLITE_FUNCTION && trigger === null && second !== null && isRestricted(second) &&
-  !callsOutsideDefaults(sql, second)
+  action === constants.SQLITE_FUNCTION && trigger === null && second !== null && affected.has(second) &&
+  !withoutDefaults(sql).toLowerCase().includes(second)
