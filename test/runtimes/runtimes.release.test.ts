@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { execFileSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
+import { constants } from "node:os"
 import { join } from "node:path"
 import { Authority } from "../../packages/transport/test/Certificates.ts"
 import * as Child from "../fixtures/Child.ts"
@@ -94,7 +95,9 @@ describe.each([["Bun", bun, []], ["Deno", deno, ["run", "-A"]]])("on %s", (_, ex
         })
         yield* child.awaitOutput(/^ready$/m)
         const ending = yield* child.stop(signal)
-        assert.deepStrictEqual([child.output().includes("released"), ending], [true, signal], child.output())
+        assert.include(child.output(), "released")
+        // Deno can restore the signal's default action too late. The node then exits with the equivalent status.
+        assert.oneOf(ending, [signal, 128 + constants.signals[signal]], child.output())
       })
   )
 })
