@@ -14,7 +14,7 @@ const affected = new Set(
   "changes fts5_source_id last_insert_rowid random randomblob sqlite_source_id sqlite_version total_changes".split(" ")
 )
 
-const withoutDefaults = (sql: string): string => {
+export const withoutDefaults = (sql: string): string => {
   const tokens = tokensOf(sql)
   // Other statements have no defaults, and the scanner can misread a parameter such as `$a(default)`.
   if (!["create", "alter"].includes(tokens[0]?.word ?? "") || tokens.some(({ word }) => word === "select")) return sql
@@ -28,7 +28,7 @@ const withoutDefaults = (sql: string): string => {
   return text + sql.slice(copied)
 }
 
-/** Whether SQLite reports a call that `sql` itself cannot contain, because only a default can have the name. */
-export const isDefaultCall = ({ action, second, trigger }: Action, sql: string): boolean =>
+/** Whether SQLite reports a call that the statement cannot contain, because only a default can have the name. */
+export const isDefaultCall = ({ action, second, trigger }: Action, statement: { readonly ownText: string }): boolean =>
   action === constants.SQLITE_FUNCTION && trigger === null && second !== null && affected.has(second) &&
-  !withoutDefaults(sql).toLowerCase().includes(second)
+  !statement.ownText.includes(second)

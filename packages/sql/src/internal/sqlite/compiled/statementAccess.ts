@@ -2,6 +2,7 @@
 import { constants } from "node:sqlite"
 import { textOf, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import { type Action, ownTable } from "../determinism/authorizer.ts"
+import { withoutDefaults } from "./defaultCalls.ts"
 
 const { SQLITE_DELETE, SQLITE_INSERT, SQLITE_UPDATE } = constants
 
@@ -35,10 +36,16 @@ export class StatementAccess {
   readsInternals = false
   /** The tables whose `rank` column it reads. */
   readonly ranked = new Set<string>()
-  readonly sql: string
+  readonly #sql: string
+  #ownText: string | undefined
 
   constructor(sql: string) {
-    this.sql = sql
+    this.#sql = sql
+  }
+
+  /** The SQL in lower case, without its defaults. It is scanned once, because SQLite reports every call in it. */
+  get ownText(): string {
+    return this.#ownText ??= withoutDefaults(this.#sql).toLowerCase()
   }
 
   record({ action, first, second, trigger }: Action): void {
@@ -78,7 +85,7 @@ export class StatementAccess {
 
   /** Records the new name in `ALTER TABLE ... RENAME TO`, which SQLite does not report. */
   recordRename(): void {
-    const { sql } = this
+    const sql = this.#sql
     const tokens = tokensOf(sql)
     const name = tokens.find((_, at) => tokens[at - 2]?.word === "rename" && tokens[at - 1]?.word === "to")
     if (name !== undefined) this.named.add(unquoted({ ...name, word: textOf(sql, [name]) }))

@@ -160,8 +160,8 @@ export class SqliteConnection {
     // Do not record row capture in `StatementAccess`, which stays cached after the checked command has ended.
     if (isRowCapture(compiled)) return constants.SQLITE_OK
     // SQLite compiles a running statement again after a schema change.
-    const sql = this.#compiling?.sql ?? this.#running?.access.sql
-    if (sql !== undefined && isDefaultCall(compiled, sql)) return constants.SQLITE_OK
+    const statement = this.#compiling ?? this.#running?.access
+    if (statement !== undefined && isDefaultCall(compiled, statement)) return constants.SQLITE_OK
     // A virtual table may compile its internal writes during a read, but only once per connection. Denying them would
     // fail the read only on the nodes that have not compiled them yet.
     const isForModule = this.#version >= 2 && source === "transactionRead" && this.#running !== undefined &&
