@@ -72,5 +72,5 @@ it.live("an import names the version of Node that it needs", () =>
     yield* Effect.addFinalizer(() => Effect.sync(() => Object.defineProperty(prototype, "setAuthorizer", descriptor)))
     Reflect.deleteProperty(prototype, "setAuthorizer")
     const error = yield* Effect.flip(SqlFile.importFile(path("app.db"), { file: path("app.backup") }))
-    assert.include(error.message, "needs Node 24.10 or later")
+    assert.include(error.message, "needs Node 26.15 or later")
   }))

@@ -20,4 +20,4 @@ export const runtime: Runtime = { sqlite: version, name: bun ? `Bun ${bun}` : de
 export const whyUnsupported = (): string | undefined =>
   "setAuthorizer" in DatabaseSync.prototype
     ? undefined
-    : `@effect-raft/sql needs Node 24.10 or later: this one, ${process.version}, has no DatabaseSync.setAuthorizer`
+    : `@effect-raft/sql needs Node 26.15 or later: this one, ${process.version}, has no DatabaseSync.setAuthorizer`

@@ -4,8 +4,8 @@ import { DatabaseSync } from "node:sqlite"
 /** Why this runtime cannot copy an in-memory database; undefined if it can. */
 export const whyUnsupported = (): string | undefined =>
   typeof DatabaseSync.prototype.serialize === "function" ? undefined : (
-    "an in-memory SQL database needs Node 24.16 or later for streams, read-only transactions, snapshots and VACUUM: " +
-    `this one, ${process.version}, has no DatabaseSync.serialize. Upgrade Node, or store the database in a file`
+    "an in-memory SQL database needs DatabaseSync.serialize for streams, read-only transactions, snapshots and VACUUM, " +
+    `and Node ${process.version} lacks it. Upgrade to Node 26.15 or later, or store the database in a file`
   )
 
 export const assertSupported = (): void => {

@@ -19,7 +19,7 @@ it.effect("a stream fails permanently and names the Node version, and other stat
     yield* sql`CREATE TABLE t (n INTEGER)`
     const { reason } = yield* Effect.flip(Stream.runDrain(sql`SELECT n FROM t`.stream))
     assert.deepStrictEqual([reason._tag, reason.isRetryable], ["UnknownError", false])
-    assert.include(reason.message, "needs Node 24.16")
+    assert.include(reason.message, "Upgrade to Node 26.15")
     yield* sql.withTransaction(sql`INSERT INTO t VALUES (1)`)
     assert.deepStrictEqual(yield* sql`SELECT n FROM t`, [{ n: 1 }])
   }).pipe(Effect.provide(Layer.provide(RaftNode.layerMemory([Sql.service()]), [olderNode, RunningClock.layer]))))
