@@ -1,5 +1,5 @@
 /** A function in a column's default is allowed with every SQLite version, and a real call of it stays restricted. */
-import { assert, it } from "@effect/vitest"
+import { assert, it, vi } from "@effect/vitest"
 import { OneDatabase } from "../../../OneDatabase.ts"
 
 const rejectionOf = (...script: ReadonlyArray<string>) =>
@@ -13,6 +13,19 @@ it("a statement may use a table whose default has a restricted function", () => 
       "UPDATE t SET a = 2"
     )
   )
+})
+
+it("a bulk insert is scanned equally often, however many calls it has", () => {
+  const scansOf = (length: number) => {
+    const sql = `INSERT INTO t VALUES ${Array.from({ length }, () => "(randomblob(16))").join()}`
+    // Each search for a call begins by converting the statement's text.
+    using toLowerCase = vi.spyOn(String.prototype, "toLowerCase")
+    assert.isUndefined(rejectionOf("CREATE TABLE t (a)", sql))
+    return toLowerCase.mock.contexts.filter((text) => text === sql).length
+  }
+  const few = scansOf(10)
+  assert.isAbove(few, 0)
+  assert.strictEqual(scansOf(100), few)
 })
 
 it.each([
