@@ -41,7 +41,7 @@ export const prepare = Effect.fnUntraced(function*(options: Options) {
   const cluster = yield* Cluster.make(options, importer, initial, node)
   const ready = Effect.andThen(cluster.ready, options.records === 0 ? Effect.void : importRecords(cluster))
   yield* Effect.timeout(Effect.raceFirst(ready, cluster.crashed), options.limitMillis)
-  const operations = Events.on(cluster, library, process.execPath)
+  const operations = Events.on(cluster, library)
   const order = yield* Random.withSeed(Events.shuffle(events), seed)
   return {
     cluster,

@@ -9,7 +9,13 @@ const pathOf = (name: string, ...args: ReadonlyArray<string>): string =>
 /** A cluster is upgraded from `previous` or `earlier` to the required Node. Each release has another SQLite. */
 export const nodeVersions = { previous: "24.21.0", earlier: "24.14.0", newest: "26.15.1" } as const
 
-export const node = (version: string): string => pathOf(`node@${version}`, "-p", "process.execPath")
+const nodes = new Map<string, string>()
+
+export const node = (version: string): string => {
+  const path = nodes.get(version) ?? pathOf(`node@${version}`, "-p", "process.execPath")
+  nodes.set(version, path)
+  return path
+}
 
 export const bun = (): string => pathOf("bun@1.5.0", "-e", "console.log(process.execPath)")
 

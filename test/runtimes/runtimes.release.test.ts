@@ -82,7 +82,7 @@ describe("nodes on Node, Bun and Deno", () => {
   }
 })
 
-describe.each([["Bun", bun, []], ["Deno", deno, ["run", "-A"]]])("on %s", (_, executable, flags) => {
+describe.each([["Bun", bun, []], ["Deno", deno, ["run", "-A"]]])("on %s", (name, executable, flags) => {
   it.live.each(["SIGTERM", "SIGINT"] as const)(
     "the first %s disposes a runtime and ends the process",
     (signal) =>
@@ -96,8 +96,8 @@ describe.each([["Bun", bun, []], ["Deno", deno, ["run", "-A"]]])("on %s", (_, ex
         yield* child.awaitOutput(/^ready$/m)
         const ending = yield* child.stop(signal)
         assert.include(child.output(), "released")
-        // Deno can restore the signal's default action too late. The node then exits with the equivalent status.
-        assert.oneOf(ending, [signal, 128 + constants.signals[signal]], child.output())
+        // If the raised signal does not end the process at once, the node exits with the equivalent status.
+        assert.oneOf(ending, name === "Deno" ? [signal, 128 + constants.signals[signal]] : [signal], child.output())
       })
   )
 })
