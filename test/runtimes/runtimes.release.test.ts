@@ -96,7 +96,7 @@ describe.each([["Bun", bun, []], ["Deno", deno, ["run", "-A"]]])("on %s", (name,
         yield* child.awaitOutput(/^ready$/m)
         const ending = yield* child.stop(signal)
         assert.include(child.output(), "released")
-        // If the raised signal does not end the process at once, the node exits with the equivalent status.
+        // If the raised signal does not end the process immediately, the node exits with the equivalent status.
         assert.oneOf(ending, name === "Deno" ? [signal, 128 + constants.signals[signal]] : [signal], child.output())
       })
   )
