@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { join } from "node:path"
+import { busyMachine } from "../../../test/fixtures/busyMachine.ts"
 import { type Child, whileAllRunning } from "../../../test/fixtures/Child.ts"
 import { eventually } from "../../../test/fixtures/eventually.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
@@ -19,6 +20,9 @@ interface Status {
   readonly leader: string | null
   readonly members: ReadonlyArray<{ readonly id: string; readonly address: string; readonly role: string }>
 }
+
+/** The test sends its requests to the leader that it has found, so no other election may happen. */
+const electionTimeout = `RAFT_ELECTION_TIMEOUT=${busyMachine.electionTimeout} ms`
 
 /** An ID, two ports and a directory for each of four nodes. */
 const layout = Effect.gen(function*() {
@@ -70,9 +74,10 @@ describe("processes", () => {
         const running = new Set<Child>()
         const whileRunning = <A>(wait: Effect.Effect<A>) => whileAllRunning([...running], wait)
         const run = ({ http, id }: NodeAddress, ...flags: ReadonlyArray<string>) =>
-          Program.run("serve", "--id", id, "--data", join(directory, id), "--http", http, ...flags).pipe(
-            Effect.tap((program) => Effect.sync(() => running.add(program)))
-          )
+          Program.runWith(electionTimeout, "serve", "--id", id, "--data", join(directory, id), "--http", http, ...flags)
+            .pipe(
+              Effect.tap((program) => Effect.sync(() => running.add(program)))
+            )
         const programs = yield* Effect.forEach(initialMembers, (node) => run(node, "--cluster", cluster))
         const first = yield* whileRunning(leaderOf(initialMembers))
         const acknowledged: Array<string> = []
