@@ -4,7 +4,7 @@ import { sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { defineConfig } from "vitest/config"
 import { embeddedWorkers, workerLocators } from "./scripts/packaging/bundlePackage.ts"
-import { type Tier, tiers, tierThatRuns } from "./scripts/runners/tiers.ts"
+import { isolatedFiles, type Tier, tiers, tierThatRuns } from "./scripts/runners/tiers.ts"
 import { isComplete } from "./test/fixtures/completeRun.ts"
 
 const tier = process.env["TEST_TIER"]
@@ -22,7 +22,8 @@ const files = globSync(["{packages,examples}/*/test/**/*.test.ts", "{scripts,tes
   exclude: ["**/node_modules"]
 }).map((file) => file.replaceAll(sep, "/"))
 
-const filesOf = (name: Tier): Array<string> => files.filter((file) => tierThatRuns(file, isComplete) === name)
+const filesOf = (name: Tier): Array<string> =>
+  files.filter((file) => tierThatRuns(file, isComplete) === name && !isolatedFiles.includes(file))
 
 export default defineConfig({
   // Nodes in a test's own process start their workers as installed packages do, which takes a third of the time.
@@ -33,7 +34,10 @@ export default defineConfig({
       defineCacheKeyGenerator(({ id }) => workerLocators.test(id) ? false : undefined)
   }],
   test: {
-    projects: tiers.map((name) => ({ extends: true, test: { name, include: filesOf(name) } })),
+    projects: [
+      ...tiers.map((name) => ({ name, include: filesOf(name) })),
+      { name: "system-isolated", include: [...isolatedFiles], isolate: true }
+    ].map((test) => ({ extends: true, test })),
     globalSetup: ["test/fixtures/runFolder.ts"],
     setupFiles: ["test/fixtures/seedMathRandom.ts"],
     // Use processes, not threads: a test may change the working directory, or hang and have to be killed.

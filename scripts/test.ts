@@ -24,7 +24,7 @@ import {
   summaryOf,
   withFailure
 } from "./runners/tally.ts"
-import { reports, runTiers, selectTiers, tiers } from "./runners/tiers.ts"
+import { projectsOf, reports, runTiers, selectTiers, tiers } from "./runners/tiers.ts"
 
 type Gate = readonly [name: string, command: string, ...args: ReadonlyArray<string>]
 
@@ -86,7 +86,7 @@ const runVitest = async (name: string, args: ReadonlyArray<string>, mode: Mode):
 const run = async (args: ReadonlyArray<string>): Promise<ReadonlyArray<Result>> => {
   const [flag, choice, ...rest] = args.length === 0 ? ["--tier", "unit"] : args
   if (flag !== "--tier") {
-    const projects = selectTiers("all", isComplete).map((tier) => `--project=${tier}`)
+    const projects = selectTiers("all", isComplete).map(projectsOf)
     return runVitest("filtered", [...projects, ...args], "foreground")
   }
   const chosen = selectTiers(choice, isComplete)
@@ -95,7 +95,7 @@ const run = async (args: ReadonlyArray<string>): Promise<ReadonlyArray<Result>> 
   const checks = gates.length === 0 ? [] : await timed("static checks", () => Promise.all(gates.map(runGate)))
   const tests = await runTiers(chosen, (tier, mode) => {
     const label = mode === "background" ? `${tier} (in the background)` : tier
-    return timed(label, () => runVitest(tier, [`--project=${tier}`, ...rest], mode))
+    return timed(label, () => runVitest(tier, [projectsOf(tier), ...rest], mode))
   })
   return [...checks, ...tests.flat()]
 }

@@ -29,6 +29,19 @@ export const sampledSearches: ReadonlyArray<string> = [
 export const tierThatRuns = (file: string, isComplete: boolean): Tier =>
   !isComplete && sampledSearches.includes(file) ? "unit" : tierOf(file)
 
+/**
+ * The files that step through code in V8's debugger. Each gets a new process, because stepping can be a hundred times
+ * as slow in a worker that has already run many other files.
+ */
+export const isolatedFiles: ReadonlyArray<string> = [
+  "examples/audit/test/audit.system.test.ts",
+  "examples/store/test/store.system.test.ts",
+  "packages/testing/test/PartTest.positions.system.test.ts"
+]
+
+/** The Vitest argument that selects a tier, including its project of isolated files. */
+export const projectsOf = (tier: Tier): string => `--project=${tier}*`
+
 /** The tiers that a value of `--tier` selects. */
 export const selectTiers = (choice: string | undefined, isComplete: boolean): ReadonlyArray<Tier> => {
   const all = tiers.filter((tier) => isComplete || tier !== "release")
