@@ -1,2 +1,2 @@
 /** The version of all packages. Browsers cannot read it from a `package.json`; a test checks that those agree. */
-export const release = "0.13.0"
+export const release = "0.14.0"
