@@ -8,7 +8,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: "    this.next.set(diff.corrected)\n    return { difference, earlier: [] }",
     replace: "    return { difference, earlier: [] }",
     removes: "starts each rehearsed call from equal states",
-    test: "packages/raft/test/shared/Rehearse.test.ts"
+    test: "packages/raft/test/integration/Rehearse.test.ts"
   },
   {
     name: "rehearsal-misses-colliding-keys",
@@ -16,7 +16,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: "  if (root.size < rows.length) Collisions.record(schema.ast, rows, root.size)\n",
     replace: "",
     removes: "reports the rows that a migration loses to colliding keys",
-    test: "packages/raft/test/shared/Rehearse.data.test.ts"
+    test: "packages/raft/test/integration/Rehearse.data.test.ts"
   },
   {
     name: "rehearsal-hides-lost-rows",
@@ -24,7 +24,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: "  for (const row of lost) yield [row, undefined]\n",
     replace: "",
     removes: "counts the rows that a new step discards",
-    test: "packages/raft/test/shared/Rehearse.data.test.ts"
+    test: "packages/raft/test/integration/Rehearse.data.test.ts"
   },
   {
     name: "rehearsal-ignores-new-deadlines",
@@ -32,7 +32,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: " || (isComparable && isDue(next))",
     replace: "",
     removes: "compares a deadline that only the new version finds due",
-    test: "packages/raft/test/shared/Rehearse.test.ts"
+    test: "packages/raft/test/integration/Rehearse.test.ts"
   },
   {
     name: "rehearsal-trusts-its-own-comparison",
@@ -40,7 +40,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: "hashOf(deployed) === hashOf(replayed)",
     replace: "hashOf(deployed) === hashOf(deployed)",
     removes: "confirms the rehearsed state with the members' hash",
-    test: "packages/raft/test/shared/Rehearse.hashes.test.ts"
+    test: "packages/raft/test/integration/Rehearse.hashes.test.ts"
   },
   {
     name: "forecast-freezes-nothing",
@@ -48,7 +48,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: "    this.#freezer.freeze(frozen, before)\n",
     replace: "",
     removes: "lists a change in place before `finalize`",
-    test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
+    test: "packages/raft/test/integration/Rehearse.finalize.test.ts"
   },
   {
     name: "forecast-loses-refused-rows",
@@ -56,7 +56,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: "this.#keep(diff.corrected, frozen)",
     replace: "this.#keep(expected, frozen)",
     removes: "repeats each call on the state that it had",
-    test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
+    test: "packages/raft/test/integration/Rehearse.finalize.test.ts"
   },
   {
     name: "forecast-trusts-a-stale-copy",
@@ -64,7 +64,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: "isReplayed && !isExact",
     replace: "false",
     removes: "blames no handler for an earlier change in place",
-    test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
+    test: "packages/raft/test/integration/Rehearse.finalize.test.ts"
   },
   {
     name: "rehearsal-reads-the-real-clock",
@@ -72,7 +72,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: "  entryClock.isAlwaysOn = true\n",
     replace: "",
     removes: "does not report a handler that reads the clock",
-    test: "packages/raft/test/shared/Rehearse.finalize.test.ts"
+    test: "packages/raft/test/integration/Rehearse.finalize.test.ts"
   },
   {
     name: "rehearsal-misses-a-tightened-check",
@@ -80,7 +80,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: "if (!next.isSealed) return undefined",
     replace: "return undefined",
     removes: "reports a check that is tightened in one deploy",
-    test: "packages/raft/test/shared/Rehearse.sealed.test.ts"
+    test: "packages/raft/test/integration/Rehearse.sealed.test.ts"
   },
   {
     name: "rehearsal-unseals-a-new-on-due",
@@ -88,7 +88,7 @@ export const rehearsals: ReadonlyArray<Row> = [
     find: "isSealed: () => isSealed",
     replace: "isSealed: () => false",
     removes: "checks the states of a new `onDue` at feature level 5",
-    test: "packages/raft/test/shared/Rehearse.sealed.test.ts"
+    test: "packages/raft/test/integration/Rehearse.sealed.test.ts"
   },
   {
     name: "test-kits-have-no-date",

@@ -3,7 +3,7 @@ import { Effect, Layer, Stream } from "effect"
 import { MemoryStorage } from "effect-raft"
 import * as HostedServices from "../../packages/node/src/internal/hostedServices.ts"
 import * as Entries from "../../packages/raft/src/Entries.ts"
-import * as Rehearse from "../../packages/raft/src/shared/Rehearse.ts"
+import * as Rehearse from "../../packages/raft/src/integration/Rehearse.ts"
 
 export class Disks {
   readonly #disks = new Map<string, MemoryStorage.MemoryDisk>()

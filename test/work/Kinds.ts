@@ -6,7 +6,7 @@ import * as Stores from "@effect-raft/stores"
 import * as Overview from "@effect-raft/stores/Overview"
 import { Cron, Effect, Layer, Schedule, Schema } from "effect"
 import { Outbox, QueueWorker, type Raft, Replicated, ReplicatedCron, type Storage, type Transport } from "effect-raft"
-import * as CronOverview from "effect-raft/shared/CronOverview"
+import * as CronOverview from "effect-raft/integration/CronOverview"
 import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
 

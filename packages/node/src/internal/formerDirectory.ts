@@ -4,7 +4,7 @@
  */
 import * as OtherLogs from "@effect-raft/storage/shared/OtherLogs"
 import * as Environment from "effect-raft/Environment"
-import { reject } from "effect-raft/shared/NodeSettings"
+import { reject } from "effect-raft/integration/NodeSettings"
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 

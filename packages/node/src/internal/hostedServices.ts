@@ -1,8 +1,8 @@
 /** The services that a node hosts, given those that the application lists. */
+import { isListed, withDefault, withRequired } from "effect-raft/integration/DefaultServices"
 import * as Locks from "effect-raft/Locks"
 import { type NodeLayer, retired } from "effect-raft/Replicated"
 import * as ReplicatedCron from "effect-raft/ReplicatedCron"
-import { isListed, withDefault, withRequired } from "effect-raft/shared/DefaultServices"
 
 type Layers = ReadonlyArray<NodeLayer<never>>
 

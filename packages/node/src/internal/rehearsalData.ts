@@ -2,7 +2,7 @@
 import * as Backup from "@effect-raft/storage/Backup"
 import * as RetainedLog from "@effect-raft/storage/RetainedLog"
 import { Log, Membership } from "effect-raft/engine"
-import { type Data, RehearsalError } from "effect-raft/shared/Rehearse"
+import { type Data, RehearsalError } from "effect-raft/integration/Rehearse"
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

@@ -1,6 +1,6 @@
 /** Adds to a rehearsal what would fail after `finalize`. That never changes the verdict on the deploy. */
+import type { Failure, Forecast, Problem, Report } from "effect-raft/integration/Rehearse"
 import { snapshotBeforeRestart } from "effect-raft/shared/DeployAdvice"
-import type { Failure, Forecast, Problem, Report } from "effect-raft/shared/Rehearse"
 import * as Arr from "effect/Array"
 import { withoutCount } from "./rehearsalHistory.ts"
 

@@ -4,8 +4,8 @@
  * Each evaluation gets a handle that forwards to the current runtime, because a route that was loaded earlier keeps
  * its copy of the module. The registry is global, because a bundler may evaluate this module several times too.
  */
+import { inEmptyContext } from "effect-raft/integration/Work"
 import * as ShutdownTimeouts from "effect-raft/shared/ShutdownTimeouts"
-import { inEmptyContext } from "effect-raft/shared/Work"
 import * as WorkerGroup from "effect-raft/shared/WorkerGroup"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"

@@ -1,6 +1,6 @@
 /** Rejects a `ConfigProvider` that reaches the node, but not the layer that reads its variables. */
 import * as Environment from "effect-raft/Environment"
-import { reject } from "effect-raft/shared/NodeSettings"
+import { reject } from "effect-raft/integration/NodeSettings"
 import * as Config from "effect/Config"
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Context from "effect/Context"

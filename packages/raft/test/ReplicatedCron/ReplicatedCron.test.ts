@@ -3,7 +3,7 @@ import { RaftNode } from "@effect-raft/node"
 import { assert, it } from "@effect/vitest"
 import { Cause, Cron, Effect, Exit, Layer, Schedule } from "effect"
 import { Raft, ReplicatedCron } from "effect-raft"
-import * as CronOverview from "effect-raft/shared/CronOverview"
+import * as CronOverview from "effect-raft/integration/CronOverview"
 import * as Logs from "../../../../test/fixtures/Logs.ts"
 import { ids, minute, scenario, until } from "../clusters/CronCluster.ts"
 

@@ -1,7 +1,7 @@
 /** Exports the number of requests, workflows, cron job runs and queue elements as metrics on each cluster member. */
+import * as Work from "effect-raft/integration/Work"
 import { Raft } from "effect-raft/Raft"
 import * as Monotonic from "effect-raft/shared/Monotonic"
-import * as Work from "effect-raft/shared/Work"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { work } from "../Overview.ts"

@@ -1,5 +1,5 @@
 /** Runs an application's code, and its own installation of the library, in the CLI's process. */
-import type { Progress, Report } from "effect-raft/shared/Rehearse"
+import type { Progress, Report } from "effect-raft/integration/Rehearse"
 import * as Effect from "effect/Effect"
 import { createRequire } from "node:module"
 import { pathToFileURL } from "node:url"

@@ -1,5 +1,5 @@
 /** The queues of `Outbox.schema`. These are an operator's requests, which a node's `allows` does not limit. */
-import * as OutboxOverview from "effect-raft/shared/OutboxOverview"
+import * as OutboxOverview from "effect-raft/integration/OutboxOverview"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"

@@ -6,7 +6,7 @@
  * it is woken. Each caller therefore computes its value at most twice, unless another caller uses `set`.
  */
 import * as Schema from "effect/Schema"
-import * as Turns from "../../shared/Turns.ts"
+import * as Turns from "../../integration/Turns.ts"
 import * as SortedMap from "../../SortedMap.ts"
 
 export const stateOf = <A>(value: Schema.Codec<A, unknown>) =>

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, HashMap, Random } from "effect"
-import * as Turns from "effect-raft/shared/Turns"
+import * as Turns from "effect-raft/integration/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
 
 const joined = (names: ReadonlyArray<string>, now = 0) =>

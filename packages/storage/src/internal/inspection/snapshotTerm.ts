@@ -3,7 +3,7 @@
  * file.
  */
 import { Log, type State } from "effect-raft/engine"
-import * as LogReplay from "effect-raft/shared/LogReplay"
+import * as LogReplay from "effect-raft/integration/LogReplay"
 import * as SnapshotSections from "effect-raft/shared/SnapshotSections"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

@@ -1,7 +1,7 @@
 /** Reports the jobs whose last lease has expired. The state machine fails them, so no worker is left to do that. */
+import * as Work from "effect-raft/integration/Work"
 import { Raft } from "effect-raft/Raft"
 import * as Polling from "effect-raft/shared/Polling"
-import * as Work from "effect-raft/shared/Work"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { Queues } from "./queuesService.ts"

@@ -1,5 +1,5 @@
 /** Handlers for the lifecycle of a queue element. */
-import * as Turns from "effect-raft/shared/Turns"
+import * as Turns from "effect-raft/integration/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"

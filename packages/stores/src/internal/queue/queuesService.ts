@@ -1,7 +1,7 @@
 /** The replicated service that backs `PersistedQueueStore`. */
+import * as Turns from "effect-raft/integration/Turns"
 import * as Replicated from "effect-raft/Replicated"
 import * as InternalCommands from "effect-raft/shared/InternalCommands"
-import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
 import { firstReady } from "./firstReady.ts"
 import * as QueueHandlers from "./queueHandlers.ts"

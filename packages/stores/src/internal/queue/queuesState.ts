@@ -1,6 +1,6 @@
 /** The state of the `Queues` service: all elements and their delivery order. */
+import * as Turns from "effect-raft/integration/Turns"
 import { EncodedText } from "effect-raft/shared/EncodedText"
-import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"

@@ -2,7 +2,7 @@
  * Finds the handlers of the new version that a node at feature level 5 fails or refuses. A comparison cannot, because
  * both versions fail alike. A `previous` handler may keep its mistake, because it must behave as the deployed one.
  */
-import * as SealedHandlers from "effect-raft/shared/SealedHandlers"
+import * as SealedHandlers from "effect-raft/integration/SealedHandlers"
 import { CommandFailed } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import { isPrevious } from "./commandVersions.ts"

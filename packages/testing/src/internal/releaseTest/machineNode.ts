@@ -1,5 +1,5 @@
 /** A node without a log: a state machine with its own clock and random numbers. */
-import * as SealedHandlers from "effect-raft/shared/SealedHandlers"
+import * as SealedHandlers from "effect-raft/integration/SealedHandlers"
 import { SnapshotCapabilities } from "effect-raft/shared/SnapshotCapabilities"
 import * as Text from "effect-raft/shared/Text"
 import { CommandUnsupported, SnapshotUnsupported, type StateMachine } from "effect-raft/StateMachine"

@@ -5,8 +5,8 @@
  * value to an enum, for example, the admission check may let that value into the log. If the new version tightens a
  * check, the log may already contain a value that fails the check.
  */
+import { schemasIn } from "effect-raft/integration/JsonCodec"
 import type { Description } from "effect-raft/Replicated"
-import { schemasIn } from "effect-raft/shared/JsonCodec"
 import { CommandUnsupported } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import type * as SchemaAST from "effect/SchemaAST"

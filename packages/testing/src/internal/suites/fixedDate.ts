@@ -1,5 +1,5 @@
 /** Gives typed services a plausible date when a suite runs them without a node. */
-import * as SealedHandlers from "effect-raft/shared/SealedHandlers"
+import * as SealedHandlers from "effect-raft/integration/SealedHandlers"
 import type { StateMachine } from "effect-raft/StateMachine"
 
 /** Recorded histories depend on this value, so it must never change. */

@@ -3,7 +3,7 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { expectTypeOf, it } from "@effect/vitest"
 import type { Layer } from "effect"
 import type { Locks, Raft } from "effect-raft"
-import type { NodeSettings } from "effect-raft/shared/NodeSettings"
+import type { NodeSettings } from "effect-raft/integration/NodeSettings"
 import type { Storage } from "effect-raft/Storage"
 import type { Transport } from "effect-raft/Transport"
 

@@ -3,7 +3,7 @@
  * table, and another migrator takes over once the row stops changing. Polls are writes and are counted, not timed, so
  * an outage or a reservation that delays the holder delays the takeover too.
  */
-import { drawTicket } from "effect-raft/shared/Turns"
+import { drawTicket } from "effect-raft/integration/Turns"
 import * as Effect from "effect/Effect"
 import { SqlClient } from "effect/sql"
 import * as Errors from "../errors/errors.ts"

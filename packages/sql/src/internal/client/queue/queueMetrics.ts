@@ -1,5 +1,5 @@
 /** Exports the gauges of the queues in one table. */
-import * as Work from "effect-raft/shared/Work"
+import * as Work from "effect-raft/integration/Work"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

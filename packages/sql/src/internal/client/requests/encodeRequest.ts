@@ -1,5 +1,5 @@
 /** Builds a `Request` for each statement in a SQL string: converts its parameters, and adds a time and a seed. */
-import * as Turns from "effect-raft/shared/Turns"
+import * as Turns from "effect-raft/integration/Turns"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { SqlClient, SqlError } from "effect/sql"

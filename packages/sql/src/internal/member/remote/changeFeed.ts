@@ -4,7 +4,7 @@
  * A member numbers the changes of its tables. While the client has reactive queries, it long-polls one member for the
  * tables that changed after a cursor. If the member does not know the cursor, as after a failover, all queries rerun.
  */
-import * as Turns from "effect-raft/shared/Turns"
+import * as Turns from "effect-raft/integration/Turns"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type { Changes } from "../../statements/protocol/messages.ts"

@@ -2,8 +2,8 @@
  * The steps of `effect-raft erase` in the database. `VACUUM` copies every row, so the rows in which SQLite itself keeps
  * deleted values are rewritten first. Those steps are ordinary statements, which members of any level can run.
  */
+import * as Turns from "effect-raft/integration/Turns"
 import * as Text from "effect-raft/shared/Text"
-import * as Turns from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"
 import { keysPragma } from "../../client/requests/keyPragmas.ts"
 import { contentOf, definitions, moduleIn } from "../../sqlite/catalog.ts"

@@ -1,7 +1,7 @@
 /** Applies a node's log to a temporary database, with the same apply code as a running member. */
 import type { RetainedLog } from "@effect-raft/storage/RetainedLog"
 import * as Entries from "effect-raft/Entries"
-import type { LogReplay } from "effect-raft/shared/LogReplay"
+import type { LogReplay } from "effect-raft/integration/LogReplay"
 import type { Command } from "effect-raft/StateMachine"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"

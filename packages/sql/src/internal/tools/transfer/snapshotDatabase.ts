@@ -1,5 +1,5 @@
 /** Extracts the database from the snapshot of a node, which may also run other services. */
-import type { LogReplay } from "effect-raft/shared/LogReplay"
+import type { LogReplay } from "effect-raft/integration/LogReplay"
 import * as SnapshotSections from "effect-raft/shared/SnapshotSections"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

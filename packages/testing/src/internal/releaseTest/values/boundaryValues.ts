@@ -1,5 +1,5 @@
 /** Generates payloads at the boundaries of a schema's checks, which random payloads rarely reach. */
-import { schemasIn } from "effect-raft/shared/JsonCodec"
+import { schemasIn } from "effect-raft/integration/JsonCodec"
 import type * as SchemaAST from "effect/SchemaAST"
 import { replaceLeaves } from "./jsonVariants.ts"
 import { memberKeyOf } from "./unionMembers.ts"

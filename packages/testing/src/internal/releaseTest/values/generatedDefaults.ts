@@ -1,5 +1,5 @@
 /** Gives a fresh value to each field whose constructor default generates one, because no caller sends it twice. */
-import { schemasIn } from "effect-raft/shared/JsonCodec"
+import { schemasIn } from "effect-raft/integration/JsonCodec"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Formatter from "effect/Formatter"

@@ -1,5 +1,5 @@
 /** Variants of a JSON value, for generating and shrinking payloads. */
-import { schemasIn } from "effect-raft/shared/JsonCodec"
+import { schemasIn } from "effect-raft/integration/JsonCodec"
 import type * as SchemaAST from "effect/SchemaAST"
 
 export const isObject = (json: unknown): json is Readonly<Record<string, unknown>> =>

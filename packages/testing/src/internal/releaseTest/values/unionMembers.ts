@@ -1,5 +1,5 @@
 /** Determines which members of a schema's unions a JSON value can belong to, by its literals and required fields. */
-import { schemasIn } from "effect-raft/shared/JsonCodec"
+import { schemasIn } from "effect-raft/integration/JsonCodec"
 import * as Predicate from "effect/Predicate"
 import * as SchemaAST from "effect/SchemaAST"
 

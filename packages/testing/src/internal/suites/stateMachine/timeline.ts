@@ -1,5 +1,5 @@
 /** Runs commands while the cluster time advances, and calls `due` and `wake` as a node does. */
-import * as SealedHandlers from "effect-raft/shared/SealedHandlers"
+import * as SealedHandlers from "effect-raft/integration/SealedHandlers"
 import type { StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import { finalReplies } from "../finalReplies.ts"

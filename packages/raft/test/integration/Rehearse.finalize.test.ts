@@ -6,8 +6,8 @@ import { produce } from "immer"
 import { DateTime as Luxon } from "luxon"
 import { nanoid } from "nanoid"
 import { randomUUID } from "node:crypto"
+import type { Forecast } from "../../src/integration/Rehearse.ts"
 import type { EntryMetadata } from "../../src/internal/commands/entryFormat.ts"
-import type { Forecast } from "../../src/shared/Rehearse.ts"
 import {
   call,
   type Definition,

@@ -8,8 +8,8 @@ import { tryOr } from "../internal/primitives/resourceErrors.ts"
 import { lineOf } from "../internal/reporting/defects.ts"
 import { EntryClock } from "../internal/service/seal/entryClock.ts"
 import { type Mistake, mistakeIn } from "../internal/service/seal/mistakes.ts"
+import * as Text from "../shared/Text.ts"
 import type { Command, StateMachine } from "../StateMachine.ts"
-import * as Text from "./Text.ts"
 
 type Machine = StateMachine["Service"]
 

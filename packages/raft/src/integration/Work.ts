@@ -11,4 +11,4 @@ export {
   type TakeOptions
 } from "../internal/work/queueTake.ts"
 export { collectInterval, exportGauges, type WorkSample } from "../internal/work/workGauges.ts"
-export { isTestClock } from "./Polling.ts"
+export { isTestClock } from "../shared/Polling.ts"

@@ -1,8 +1,8 @@
 /** Wait queues with probes, and lease tickets. */
 import { assert, it } from "@effect/vitest"
 import { Effect, HashMap } from "effect"
+import * as Turns from "effect-raft/integration/Turns"
 import { Unknown } from "effect-raft/RaftError"
-import * as Turns from "effect-raft/shared/Turns"
 
 const empty: Turns.Turns = { ...Turns.empty, probes: HashMap.empty() }
 const joined = ["a", "b", "c", "d"].reduce((turns, ticket) => Turns.join(turns, "mail", ticket, 0), empty)

@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
+import * as LogReplay from "../../src/integration/LogReplay.ts"
 import * as EntryFormat from "../../src/internal/commands/entryFormat.ts"
 import { SessionTable } from "../../src/internal/commands/sessions/sessionTable.ts"
 import * as SessionTableSnapshot from "../../src/internal/commands/sessions/sessionTableSnapshot.ts"
-import * as LogReplay from "../../src/shared/LogReplay.ts"
 import * as StateMachine from "../../src/StateMachine.ts"
 
 it.effect("a replay drops the commands that the snapshot or an earlier entry has applied", () =>

@@ -27,7 +27,7 @@ import { Tally } from "../internal/rehearsal/tally.ts"
 import { printable, Printer } from "../internal/rehearsal/values/printer.ts"
 import type { NodeLayer } from "../internal/service/definition/serviceClass.ts"
 import { ruleFor } from "../internal/state/normalize/stateRule.ts"
-import * as Monotonic from "./Monotonic.ts"
+import * as Monotonic from "../shared/Monotonic.ts"
 
 export {
   /**

@@ -22,8 +22,8 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SessionKey from "../internal/commands/sessions/sessionKey.ts"
 import { Unknown } from "../RaftError.ts"
+import * as InternalCommands from "../shared/InternalCommands.ts"
 import * as SortedMap from "../SortedMap.ts"
-import * as InternalCommands from "./InternalCommands.ts"
 
 const { Boolean: Flag, Finite, Int, Null, String: Text, Struct, Tuple } = Schema
 
