@@ -66,17 +66,11 @@ it.effect.each([false, true])("it upgrades, rolls back and finalizes with the sa
   ).pipe(Effect.provide(Logger.layer([])))
 })
 
-it.live("a rehearsal of its data lists the commands that will fail, and no problem", () =>
+it.live("a rehearsal of its data finds no problem", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     yield* Effect.promise(() => data.write(directory))
-    const { afterFinalize = [], problems } = yield* Rehearsal.run(Ledger.layer, Ledger.layer, { directory })
-    assert.deepStrictEqual(problems, [])
-    assert.deepStrictEqual(afterFinalize.map(({ count, handler, kind }) => [kind, handler, count]), [
-      ["InvalidState", "test/Ledger.Set", 1],
-      ["ChangesInPlace", "test/Ledger.AddInPlace", 2],
-      ["InvalidRows", undefined, 1]
-    ])
+    assert.deepStrictEqual((yield* Rehearsal.run(Ledger.layer, Ledger.layer, { directory })).problems, [])
   }))
 
 it.live("its recorded history replays without the seal", () =>

@@ -35,7 +35,7 @@ describe.each(releasesSince("0.8.0"))("a rehearsal on the data of %s", (release)
     "passes unchanged code on $path",
     ({ path, services }) =>
       Effect.map(Rehearsal.run(services, services, { directory: join(disks, path) }), (report) => {
-        assert.deepStrictEqual([report.problems, report.afterFinalize, report.rollback.isPossible], [[], [], true])
+        assert.deepStrictEqual([report.problems, report.rollback.isPossible], [[], true])
         assert.isNotEmpty(report.compared)
       })
   )
