@@ -2,7 +2,6 @@
  * Copies a ref's value, so that an update function can mutate its argument without changing the node's state. The
  * snapshot codec makes the copy. `isMutated` returns true if the copy now encodes differently or has become invalid.
  */
-import * as Json from "../../shared/Json.ts"
 import { isObject } from "../schema/ast/shape.ts"
 import type { Codec } from "../schema/codec/parsers/uncheckedCodec.ts"
 import * as StrictJson from "../schema/values/strictJson.ts"
@@ -56,7 +55,7 @@ export const workingCopyOf = <A>(ref: object, value: A): WorkingCopy<A> => {
       const serialize = (each: A) => StrictJson.write(codec.encode(each))
       const text = serialize(value)
       // The cast is safe because the codec is derived from the schema of `A`.
-      const copy = codec.decode(Json.parse(text)) as A
+      const copy = codec.decode(JSON.parse(text)) as A
       if (serialize(copy) !== text) return tracked(value, serialize, text)
       const { isMutated } = tracked(copy, serialize, text)
       // The snapshot codec drops some invalid content, such as a bad record key. So compare the `Write` commands too.

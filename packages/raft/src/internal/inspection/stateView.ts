@@ -1,6 +1,5 @@
 /** The response to `state`: one value or one page, of a bounded size. */
 import type * as Schema from "effect/Schema"
-import * as Json from "../../shared/Json.ts"
 import * as Text from "../../shared/Text.ts"
 import * as Placeholders from "../reporting/placeholders.ts"
 import type { Steps } from "../sortedMap/bulkLoad.ts"
@@ -48,7 +47,7 @@ class Budget {
       yield "pause"
     }
     this.#bytesLeft -= Text.encode(text).length + `{"value":},`.length
-    return this.#bytesLeft < 0 ? undefined : Json.parse(text)
+    return this.#bytesLeft < 0 ? undefined : JSON.parse(text)
   }
 }
 

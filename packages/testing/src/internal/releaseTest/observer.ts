@@ -1,6 +1,5 @@
 /** Collects the values that a command reveals: in its reply, its payload, the results of queries, and the state. */
 import type { Description } from "effect-raft/Replicated"
-import * as Json from "effect-raft/shared/Json"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -125,7 +124,7 @@ export class Observer {
 
   /** A description has no state schema, so field names count as record keys. Each is new only once. */
   private newInState(state: string): ReadonlyArray<Leaf> {
-    const leaves = leavesOf(Json.parse(state), new Set())
+    const leaves = leavesOf(JSON.parse(state), new Set())
     const before = this.stored
     this.stored = new Set(leaves.map(({ value }) => value))
     return leaves.filter(({ value }) => !before.has(value))

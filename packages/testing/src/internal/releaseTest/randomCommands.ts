@@ -5,7 +5,6 @@
  * commands.
  */
 import type * as Replicated from "effect-raft/Replicated"
-import * as Json from "effect-raft/shared/Json"
 import * as Realms from "effect-raft/shared/Realms"
 import * as Text from "effect-raft/shared/Text"
 import * as Arbitrary from "effect/Arbitrary"
@@ -65,7 +64,7 @@ export class Writer {
   /** Creates a step from a payload. Throws if the payload cannot enter the log. */
   write(name: string, payload: unknown, delay: Step["delay"]): Step {
     const bytes = this.version.encodeCommand(name, payload)
-    const [, json]: ReadonlyArray<unknown> = Json.parse(Text.decode(bytes))
+    const [, json]: ReadonlyArray<unknown> = JSON.parse(Text.decode(bytes))
     return { name, json, bytes, delay, writer: this, isShared: this.isKnown(bytes) }
   }
 

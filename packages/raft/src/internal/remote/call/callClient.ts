@@ -4,7 +4,6 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Busy, NotLeader, Unknown, Unreachable } from "../../../RaftError.ts"
-import * as Json from "../../../shared/Json.ts"
 import * as MemberSearch from "../../../shared/MemberSearch.ts"
 import type { Status } from "../../observability/status/status.ts"
 import { messageOf } from "../../reporting/defects.ts"
@@ -124,7 +123,7 @@ export const call = Effect.fnUntraced(function*<E>(link: Link, request: Request<
     nodes,
     (node) => new Remote(node, link).ask(CallApi.prepare, { service, name, payload })
   )
-  const prepared: Call = [service, name, Json.parse(completed)]
+  const prepared: Call = [service, name, JSON.parse(completed)]
   const failover = Failover.make(RelayedEndpoints.make(link.endpoints, nodes, showsRedacted))
   const options = { failover, requestTimeout: link.requestTimeout }
   if (!isCommand) return yield* replyOf(sendQuery(options, prepared, consistency))

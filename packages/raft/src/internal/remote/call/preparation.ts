@@ -5,7 +5,6 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import { isInternal } from "../../../shared/InternalCommands.ts"
-import * as Json from "../../../shared/Json.ts"
 import { strictDates } from "../../inspection/strictDates.ts"
 import { lineOf } from "../../reporting/defects.ts"
 import { unknownName } from "../../reporting/nearestName.ts"
@@ -52,7 +51,7 @@ const problemsOf = (schema: Operation["payloadSchema"], json: unknown): Readonly
 
 /** Returns the JSON to send, or fails with its problems. */
 const complete = Effect.fnUntraced(function*({ payload, payloadSchema, prune }: Operation, text: string) {
-  const given: unknown = Json.parse(text)
+  const given: unknown = JSON.parse(text)
   if (isTooDeep(given)) return yield* Effect.fail([tooDeep])
   if (prune !== undefined && prune(given) !== given) {
     return yield* Effect.fail([unknownName("field", Object.keys(Object(given))[0] ?? "", [])])

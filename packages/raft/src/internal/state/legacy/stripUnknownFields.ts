@@ -9,7 +9,6 @@ import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
-import * as Json from "../../../shared/Json.ts"
 import * as SortedMap from "../../../SortedMap.ts"
 import { idOf, structOf } from "../../schema/ast/schemaAst.ts"
 import { canGrow, type Kind, kindOf, shapeOf } from "../../schema/ast/shape.ts"
@@ -43,7 +42,7 @@ const findLoss = flow(Option.liftThrowable(findLostField), Option.getOrUndefined
 /** Strips by encoding and decoding the whole value. */
 const ofWhole = (ast: SchemaAST.AST): Strip => {
   const codec = UncheckedCodec.make(Schema.make<Schema.Codec<unknown, unknown>>(ast))
-  return (_, after) => codec.decode(Json.parse(StrictJson.write(codec.encode(after))))
+  return (_, after) => codec.decode(JSON.parse(StrictJson.write(codec.encode(after))))
 }
 
 const ofParts = (ast: SchemaAST.AST, make: Make): Strip | undefined => {

@@ -1,7 +1,6 @@
 /** Tests whether a value is restored unchanged from a snapshot. **Frozen**, like `stateCheck.ts`, which calls it. */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
-import * as Json from "../../../shared/Json.ts"
 import { isExhaustion } from "../../primitives/resourceErrors.ts"
 import { lineOf } from "../../reporting/defects.ts"
 import * as KnownFields from "../../schema/ast/knownFields.ts"
@@ -43,7 +42,7 @@ export const make = (ast: SchemaAST.AST, hasOnlyKnownFields = KnownFields.make(a
         withoutExcess(value)
         onInvalid(whyInvalid(typed, value))
       }
-      const restored = codec.decode(Json.parse(StrictJson.write(codec.encode(value))))
+      const restored = codec.decode(JSON.parse(StrictJson.write(codec.encode(value))))
       // Undeclared fields are dropped on both sides of the comparison.
       const change = findChange(withoutExcess(value), restored, "")
       if (change === undefined && !hasOnlyKnownFields(value) && !hasSameFields(value, restored)) {

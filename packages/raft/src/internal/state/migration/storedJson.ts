@@ -5,7 +5,6 @@
  * each batch once, and never parses a table that it does not change.
  */
 import * as Predicate from "effect/Predicate"
-import * as Json from "../../../shared/Json.ts"
 import * as Text from "../../../shared/Text.ts"
 import { setField, write } from "../../schema/values/strictJson.ts"
 import { JsonScanner, type Reading } from "../snapshot/jsonScanner.ts"
@@ -55,7 +54,7 @@ export class Collection {
       if (at > 0) yield ","
       if (typeof batch !== "string") yield* membersOf(edited(batch), isLastUse)
       else if (edits.length === 0) yield batch
-      else yield this.batches[at] = write(edited(Json.parse(open + batch + close))).slice(1, -1)
+      else yield this.batches[at] = write(edited(JSON.parse(open + batch + close))).slice(1, -1)
       if (isLastUse) this.batches[at] = ""
     }
     yield close
@@ -81,15 +80,15 @@ const hasCollection = (json: unknown): boolean =>
   json instanceof Collection || (Predicate.isObjectOrArray(json) && Object.values(json).some(hasCollection))
 
 /** Returns ordinary JSON, in one step. */
-export const toPlain = (json: unknown): unknown => hasCollection(json) ? Json.parse([...textOf(json)].join("")) : json
+export const toPlain = (json: unknown): unknown => hasCollection(json) ? JSON.parse([...textOf(json)].join("")) : json
 
 /** Reads the next value. */
 export function* read(source: JsonScanner): Reading<unknown> {
   const first = String.fromCharCode(yield* source.peek())
-  if (first !== "[" && first !== "{") return Json.parse(yield* source.value())
+  if (first !== "[" && first !== "{") return JSON.parse(yield* source.value())
   yield* source.expect(first)
   const end = first === "[" ? "]" : "}"
-  if (yield* source.startsWith(end)) return Json.parse(first + (yield* source.expect(end)))
+  if (yield* source.startsWith(end)) return JSON.parse(first + (yield* source.expect(end)))
   return yield* first === "[" ? readArray(source) : readObject(source)
 }
 
@@ -108,12 +107,12 @@ function* readArray(source: JsonScanner): Reading<unknown> {
   })
   // The entry of a large row keeps its two elements, so that a step can tell the key from the row.
   if (batches.length > 2) return new Collection("[]", batches)
-  const elements = batches.flatMap((batch): unknown => typeof batch === "string" ? Json.parse(`[${batch}]`) : batch)
+  const elements = batches.flatMap((batch): unknown => typeof batch === "string" ? JSON.parse(`[${batch}]`) : batch)
   return elements.length === 2 ? elements : new Collection("[]", batches)
 }
 
 function* readField(source: JsonScanner, fields: Record<string, unknown>): Reading<Members> {
-  const name = String(Json.parse(yield* source.value()))
+  const name = String(JSON.parse(yield* source.value()))
   yield* source.expect(":")
   setField(fields, name, yield* read(source))
   return fields

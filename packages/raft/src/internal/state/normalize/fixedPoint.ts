@@ -4,7 +4,6 @@
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
-import * as Json from "../../../shared/Json.ts"
 import { isCacheSensitive } from "../../schema/ast/schemaAst.ts"
 import { withoutUndeclared } from "../../schema/codec/lossless/ambiguousUnions.ts"
 import { lossless } from "../../schema/codec/parsers/uncheckedCodec.ts"
@@ -15,7 +14,7 @@ import * as StateHash from "../hash/stateHash.ts"
 export const textCodec = (ast: SchemaAST.AST, stripsCaches = isCacheSensitive(ast)) => {
   const { decode, encode } = lossless(Schema.make<Schema.Codec<unknown, unknown>>(ast))
   return {
-    read: (text: string) => decode(Json.parse(text)),
+    read: (text: string) => decode(JSON.parse(text)),
     write: (value: unknown) => StrictJson.write(encode(stripsCaches ? withoutUndeclared(ast, value) : value))
   }
 }

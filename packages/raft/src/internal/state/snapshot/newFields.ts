@@ -5,7 +5,6 @@
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import * as Json from "../../../shared/Json.ts"
 import type { Plan } from "./chunkPlan.ts"
 import type { AddedFields } from "./streamingDecoder.ts"
 import * as StreamingEncoder from "./streamingEncoder.ts"
@@ -27,6 +26,6 @@ export const missingIn = (
 /** The JSON of these fields, as a snapshot of the initial state has it. */
 export const initialOf = (plan: Plan, initial: unknown, names: ReadonlyArray<string>): AddedFields => {
   if (names.length === 0) return []
-  const json: unknown = Json.parse([...StreamingEncoder.write(plan, initial)].join(""))
+  const json: unknown = JSON.parse([...StreamingEncoder.write(plan, initial)].join(""))
   return Predicate.isObject(json) ? Object.entries(json).filter(([name]) => names.includes(name)) : []
 }

@@ -6,7 +6,6 @@
  * its fallback would both take effect. Effect does not record which failures were caught, so this module guesses from
  * the order of the requests and from their errors. The operator can name the activities instead.
  */
-import * as Json from "effect-raft/shared/Json"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { isFinal } from "./encodeEnvelopes.ts"
@@ -22,7 +21,7 @@ type Activity = Stored & { readonly name: string }
 
 const ActivityRequest = Schema.Struct({ payload: Schema.Struct({ name: Schema.String, attempt: Schema.Int }) })
 const decodeActivity = Schema.decodeUnknownOption(ActivityRequest)
-const parse = Option.liftThrowable(Json.parse)
+const parse = Option.liftThrowable(JSON.parse)
 
 const exitIdOf = (request: Stored): bigint => BigInt(exitOf(request)?.id ?? request.id)
 

@@ -1,5 +1,4 @@
 /** Reads the failure of a request from its stored exit. */
-import * as Json from "effect-raft/shared/Json"
 import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
@@ -19,7 +18,7 @@ const Exit = Schema.Struct({
 })
 const Reply = Schema.Struct({ exit: Schema.Unknown })
 const Result = Schema.Struct({ value: Schema.Struct({ exit: Schema.Unknown }) })
-const parse = Option.liftThrowable(Json.parse)
+const parse = Option.liftThrowable(JSON.parse)
 const readReply = (text: string) => Option.flatMap(parse(text), Schema.decodeUnknownOption(Reply))
 const readExit = Schema.decodeUnknownOption(Exit)
 const readResult = Schema.decodeUnknownOption(Result)

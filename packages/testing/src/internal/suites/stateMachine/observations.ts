@@ -1,6 +1,5 @@
 /** Turns a state machine's replies, query results and snapshots into text that can be compared and recorded. */
 import * as Bytes from "effect-raft/shared/Bytes"
-import * as Json from "effect-raft/shared/Json"
 import * as Text from "effect-raft/shared/Text"
 import type { StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
@@ -47,7 +46,7 @@ export const fromBase64 = Schema.decodeSync(Base64)
 export const stateOf = Effect.fnUntraced(function*(machine: Machine) {
   const bytes = Bytes.concat(yield* orIfNoSnapshots(bytesOf(machine), []))
   try {
-    return { json: canonicalJson(Json.parse(Text.decode(bytes))) }
+    return { json: canonicalJson(JSON.parse(Text.decode(bytes))) }
   } catch {
     return { bytes: toBase64(bytes) }
   }

@@ -3,7 +3,6 @@
  * with the key 7.
  */
 import type * as SchemaAST from "effect/SchemaAST"
-import * as Json from "../../../../shared/Json.ts"
 import { tryOr } from "../../../primitives/resourceErrors.ts"
 import { isNumericRecord, someLinked } from "../../ast/schemaAst.ts"
 import { isObject } from "../../ast/shape.ts"
@@ -23,7 +22,7 @@ const countConverted = (json: unknown, parsesStrings: boolean): ReadonlyMap<stri
   const values = [json]
   for (const value of values) {
     if (parsesStrings && typeof value === "string" && /^\s*[[{"]/.test(value)) {
-      values.push(tryOr(() => Json.parse(value), undefined))
+      values.push(tryOr(() => JSON.parse(value), undefined))
     }
     if (!isObject(value)) continue
     for (const [key, part] of Object.entries(value)) {

@@ -1,11 +1,10 @@
-/** Makes `Schema.fromJsonString` parse with `Json.parse`, because V8's `JSON.parse` can misread an escaped key. */
+/** Makes `Schema.fromJsonString` parse with `JSON.parse`, because V8's `JSON.parse` can misread an escaped key. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import type { Assumption } from "../../../../shared/Assumptions.ts"
-import * as Json from "../../../../shared/Json.ts"
 import { someLinked } from "../../ast/schemaAst.ts"
 
 /** Effect describes an encoder's output under this key, which is not part of its public API. */
@@ -31,7 +30,7 @@ export const jsonLinks: Assumption = {
 
 export const parseJson = SchemaGetter.transformEffect((text: string) =>
   Effect.try({
-    try: (): unknown => Json.parse(text),
+    try: (): unknown => JSON.parse(text),
     catch: () => new SchemaIssue.InvalidValue({ message: "Expected a valid JSON string" })
   })
 )

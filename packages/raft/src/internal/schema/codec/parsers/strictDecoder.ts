@@ -6,7 +6,6 @@
  */
 import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
-import * as Json from "../../../../shared/Json.ts"
 import { isExhaustion } from "../../../primitives/resourceErrors.ts"
 import { lineOf } from "../../../reporting/defects.ts"
 import * as KnownFields from "../../ast/knownFields.ts"
@@ -47,7 +46,7 @@ export const decoder = (
 /** Whether re-encoding the value reproduces the JSON. */
 const roundTrips = (json: unknown, encode: () => unknown): boolean => {
   try {
-    return Equal.equals(Json.parse(JSON.stringify(encode())), json)
+    return Equal.equals(JSON.parse(JSON.stringify(encode())), json)
   } catch (error) {
     if (isExhaustion(error)) throw error
     return false
