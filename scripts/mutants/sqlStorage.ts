@@ -13,7 +13,7 @@ export const sqlStorage: ReadonlyArray<Row> = [
   {
     name: "vacuum-copies-a-corrupt-file",
     file: "sql/fileStore.ts",
-    find: "closing(this.#openReader(), assertPagesIntact)",
+    find: "assertPagesIntact(reader)",
     replace: "",
     removes: "checks a file's pages before VACUUM replaces it",
     test: "packages/sql/test/internal/sqlite/files/fileGuard.corruption.system.test.ts"

@@ -3,7 +3,6 @@ import * as SqlFile from "@effect-raft/sql/SqlFile"
 import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Stream } from "effect"
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
-import { DatabaseSync } from "node:sqlite"
 import { application, contentOf, exec } from "../../../../sql/test/plainFiles.ts"
 import { fill } from "../../Directory.ts"
 import * as SqlNodes from "../../SqlNodes.ts"
@@ -61,16 +60,4 @@ it.live("an interrupted export leaves no file, and a file that appears meanwhile
     const error = yield* Effect.flip(SqlFile.importFile(path("app.db"), { file: path("out"), onProgress }))
     assert.strictEqual(error.reason, "Target")
     assert.strictEqual(readFileSync(path("out"), "utf8"), "other")
-  }))
-
-it.live("an import names the version of Node that it needs", () =>
-  Effect.gen(function*() {
-    const { path } = yield* SqlNodes.make
-    exec(path("app.db"), "CREATE TABLE t (a)")
-    const { prototype } = DatabaseSync
-    const descriptor = Object.getOwnPropertyDescriptor(prototype, "setAuthorizer")!
-    yield* Effect.addFinalizer(() => Effect.sync(() => Object.defineProperty(prototype, "setAuthorizer", descriptor)))
-    Reflect.deleteProperty(prototype, "setAuthorizer")
-    const error = yield* Effect.flip(SqlFile.importFile(path("app.db"), { file: path("app.backup") }))
-    assert.include(error.message, "needs Node 26.15 or later")
   }))

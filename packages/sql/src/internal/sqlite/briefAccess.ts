@@ -1,14 +1,5 @@
-/** Uses a database or a file for one synchronous task, and closes it. */
+/** Uses a file for one synchronous task, and closes it. */
 import { closeSync, openSync, readSync } from "node:fs"
-import type { DatabaseSync } from "node:sqlite"
-
-export const closing = <A>(database: DatabaseSync, use: (database: DatabaseSync) => A): A => {
-  try {
-    return use(database)
-  } finally {
-    database.close()
-  }
-}
 
 /** Opens a file for reading. Closing the descriptor releases the process's locks on the file. */
 export const withFile = <A>(file: string, use: (descriptor: number) => A): A => {

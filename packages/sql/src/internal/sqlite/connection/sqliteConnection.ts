@@ -119,7 +119,7 @@ export class SqliteConnection {
       this.#asNode(() => this.#prepareInternal(sql).all(...values)),
     exec: (sql: string) => this.#asNode(() => this.database.exec(sql)),
     control: (sql: string) => this.#asNode(() => this.control(sql)),
-    setDefensive: (isOn: boolean) => this.#setDefensive(isOn),
+    setDefensive: (isOn: boolean) => this.database.enableDefensive(isOn),
     isTransaction: () => this.database.isTransaction
   }
   readonly schema = new SchemaCache(this.#internal)
@@ -131,7 +131,8 @@ export class SqliteConnection {
     this.#samples = new SampleQueries(database)
     this.searchState = new SearchState(database)
     this.#version = storedVersion(database)
-    this.#setDefensive(true)
+    // Defensive mode prevents writes to the shadow tables of virtual tables.
+    this.database.enableDefensive(true)
     this.#installFunctions(this.#version)
     database.setAuthorizer((action, first, second, schema, trigger) =>
       this.#authorize({ action, first, second, schema, trigger })
@@ -305,11 +306,6 @@ export class SqliteConnection {
     this.#hasChangedPlans = this.#hasSetOption = false
   }
 
-  /** Defensive mode prevents writes to the shadow tables of virtual tables. Available since Node 24.12. */
-  #setDefensive(isOn: boolean): void {
-    if ("enableDefensive" in this.database) this.database.enableDefensive(isOn)
-  }
-
   rowsOf(sql: string): ReadonlyArray<Readonly<Record<string, Value>>> {
     return this.database.prepare(sql).all()
   }
@@ -427,14 +423,14 @@ export class SqliteConnection {
     return outcome
   }
 
-  /** Runs a query. Where Node supports limits, SQLite rejects a single value above the cap before allocating it. */
+  /** Runs a query. SQLite rejects a single value above the cap before allocating it. */
   #query(timeAndSeed: TimeAndSeed, work: () => Outcome): Outcome {
-    const limits: DatabaseSync["limits"] | undefined = this.database.limits
-    if (limits !== undefined) limits.length = maxResultBytes
+    const { limits } = this.database
+    limits.length = maxResultBytes
     try {
       return this.#during(timeAndSeed, "query", work)
     } finally {
-      if (limits !== undefined) limits.length = Number.POSITIVE_INFINITY
+      limits.length = Number.POSITIVE_INFINITY
     }
   }
 

@@ -9,7 +9,6 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { errcodeOf } from "../../statements/errcode.ts"
-import { closing } from "../briefAccess.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import { findCorruption } from "../integrity/integrity.ts"
 import { busyTimeout, targetOf } from "../stores/fileStore.ts"
@@ -17,8 +16,10 @@ import { busyTimeout, targetOf } from "../stores/fileStore.ts"
 /** `SQLITE_CORRUPT`. */
 const corrupt = 11
 
-const inspect = <A>(file: string, read: (database: DatabaseSync) => A): A =>
-  closing(new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }), read)
+const inspect = <A>(file: string, read: (database: DatabaseSync) => A): A => {
+  using database = new DatabaseSync(file, { readOnly: true, timeout: busyTimeout })
+  return read(database)
+}
 
 const diskIdOf = (database: DatabaseSync): string =>
   String(database.prepare(`SELECT log FROM ${ownTable} WHERE id = 0`).get()?.["log"])

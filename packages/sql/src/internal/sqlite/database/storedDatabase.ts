@@ -8,7 +8,6 @@ import { isAdopted } from "../files/inspectFile.ts"
 import type { Category } from "../files/setAside.ts"
 import { type Frames, truncateWal } from "../files/wal.ts"
 import type { Inspection, Replacement, Store } from "../stores/store.ts"
-import * as Serialization from "../versions/serialization.ts"
 import { Executor } from "./executor.ts"
 
 /** The last applied command and the format version of a state. */
@@ -144,7 +143,6 @@ export class StoredDatabase {
 
   /** The current state as the bytes of a file. A large file needs `sqlite/files/snapshotReader.ts` instead. */
   serialize(): Uint8Array {
-    Serialization.assertSupported()
     this.executor.rollBack()
     return this.database.serialize()
   }

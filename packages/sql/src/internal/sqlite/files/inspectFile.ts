@@ -4,7 +4,7 @@ import { existsSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import type { Position } from "../../statements/protocol/statement.ts"
-import { bytesAt, closing, withFile } from "../briefAccess.ts"
+import { bytesAt, withFile } from "../briefAccess.ts"
 import { isIntact } from "../connection/appliedIndex.ts"
 import { storedVersion } from "../connection/formatVersion.ts"
 import { ownTable } from "../determinism/authorizer.ts"
@@ -75,39 +75,39 @@ const emptyUnlessCorrupt = (database: DatabaseSync): Found =>
     : unknownOwner
 
 /** With `isCorrupt`, SQLite reads the pages that a truncated file still has. */
-const read = (file: string, isCorrupt: boolean): Found =>
-  closing(new DatabaseSync(urlOf(file), { readOnly: true, defensive: false }), (database) => {
-    if (isCorrupt) database.exec("PRAGMA writable_schema = ON")
-    const first = database.prepare("SELECT name FROM sqlite_schema ORDER BY rowid LIMIT 1").get()
-    if (first === undefined && !isCorrupt) return emptyUnlessCorrupt(database)
-    const columns = database.prepare(`PRAGMA table_info(${ownTable})`).all().map(({ name }) => name)
-    if (!["term", "position", "log"].every((name) => columns.includes(name))) {
-      return { kind: "foreign", what: "a SQLite database that effect-raft did not create" }
-    }
-    const unverified = columns.includes("unverified") ? "unverified" : "0"
-    const isVersion1 = storedVersion(database) === 1
-    const format = isVersion1 ? "2" : "format"
-    // The casts keep a corrupt integer from exceeding JavaScript's range.
-    const row = database.prepare(`SELECT CAST(term AS REAL) AS term, CAST(position AS REAL) AS position,
+const read = (file: string, isCorrupt: boolean): Found => {
+  using database = new DatabaseSync(urlOf(file), { readOnly: true, defensive: false })
+  if (isCorrupt) database.exec("PRAGMA writable_schema = ON")
+  const first = database.prepare("SELECT name FROM sqlite_schema ORDER BY rowid LIMIT 1").get()
+  if (first === undefined && !isCorrupt) return emptyUnlessCorrupt(database)
+  const columns = database.prepare(`PRAGMA table_info(${ownTable})`).all().map(({ name }) => name)
+  if (!["term", "position", "log"].every((name) => columns.includes(name))) {
+    return { kind: "foreign", what: "a SQLite database that effect-raft did not create" }
+  }
+  const unverified = columns.includes("unverified") ? "unverified" : "0"
+  const isVersion1 = storedVersion(database) === 1
+  const format = isVersion1 ? "2" : "format"
+  // The casts keep a corrupt integer from exceeding JavaScript's range.
+  const row = database.prepare(`SELECT CAST(term AS REAL) AS term, CAST(position AS REAL) AS position,
       CAST(log AS REAL) AS log, CAST(${unverified} AS REAL) AS unverified, CAST(${format} AS REAL) AS format,
       ${columns.includes("runtimes") ? "runtimes" : "NULL"} AS runtimes
       FROM ${ownTable} WHERE id = 0`).get()
-    const position = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
-    if (!isIntact(position, row)) return unknownOwner
-    const log = typeof row?.["log"] === "number" ? row["log"] : null
-    const hasTables = database.prepare("SELECT 1 FROM sqlite_schema LIMIT 1 OFFSET 1").get() !== undefined
-    // At index 0 no command has been applied, so any tables predate this package.
-    const hadTables = first?.["name"] !== ownTable || position.index === 0 && hasTables && isVersion1
-    return position.index === 0 && !hadTables && !isCorrupt
-      ? emptyUnlessCorrupt(database)
-      : {
-        kind: "replica",
-        log,
-        position,
-        isAdopted: hadTables,
-        isCorrupt: isCorrupt || findTruncation(database) !== undefined
-      }
-  })
+  const position = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
+  if (!isIntact(position, row)) return unknownOwner
+  const log = typeof row?.["log"] === "number" ? row["log"] : null
+  const hasTables = database.prepare("SELECT 1 FROM sqlite_schema LIMIT 1 OFFSET 1").get() !== undefined
+  // At index 0 no command has been applied, so any tables predate this package.
+  const hadTables = first?.["name"] !== ownTable || position.index === 0 && hasTables && isVersion1
+  return position.index === 0 && !hadTables && !isCorrupt
+    ? emptyUnlessCorrupt(database)
+    : {
+      kind: "replica",
+      log,
+      position,
+      isAdopted: hadTables,
+      isCorrupt: isCorrupt || findTruncation(database) !== undefined
+    }
+}
 
 /** Like `read`, but a database that violates its checkpoint record is corrupt. */
 const readWithRecord = (file: string, isCorrupt: boolean): Found => {

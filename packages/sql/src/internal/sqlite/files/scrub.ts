@@ -7,7 +7,6 @@
  */
 import { Buffer } from "node:buffer"
 import { DatabaseSync } from "node:sqlite"
-import { closing } from "../briefAccess.ts"
 
 export const headerBytes = 100
 
@@ -135,11 +134,10 @@ export const scrubImage = (bytes: Uint8Array): Uint8Array => {
   const image = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   const size = pageSizeIn(image)
   const pageAt = (number: number) => image.subarray((number - 1) * size, number * size)
-  return closing(new DatabaseSync(":memory:"), (database) => {
-    database.deserialize(bytes)
-    prepare(database)
-    const scrubber = new Scrubber(database, image.length / size, pageAt)
-    for (let number = 1; number <= image.length / size; number++) scrubber.scrub(number, pageAt(number))
-    return bytes
-  })
+  using database = new DatabaseSync(":memory:")
+  database.deserialize(bytes)
+  prepare(database)
+  const scrubber = new Scrubber(database, image.length / size, pageAt)
+  for (let number = 1; number <= image.length / size; number++) scrubber.scrub(number, pageAt(number))
+  return bytes
 }

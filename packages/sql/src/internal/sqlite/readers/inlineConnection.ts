@@ -23,14 +23,6 @@ interface Prepared {
 
 const overdue = new Error("the query did not finish before its deadline")
 
-/** Whether this version of Node can limit the size of values. */
-export const isSupported = (): boolean => {
-  const database = new DatabaseSync(":memory:")
-  const hasLimits = "limits" in database
-  database.close()
-  return hasLimits
-}
-
 export class InlineConnection {
   readonly #file: string
   readonly #now: () => number

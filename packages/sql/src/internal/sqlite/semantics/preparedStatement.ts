@@ -1,5 +1,4 @@
 /** A compiled application statement: binds its parameters and reads its result. */
-import * as Text from "effect-raft/shared/Text"
 import type { StatementSync } from "node:sqlite"
 import type { StatementKind } from "../../statements/parsing/statementKind.ts"
 import { keysOf } from "../../statements/protocol/numberedKeys.ts"
@@ -8,14 +7,6 @@ import { maxResultBytes, memoryOf, recordOf, ResultTooLarge } from "../compiled/
 import type { StatementAccess } from "../compiled/statementAccess.ts"
 import { runStatement } from "../runStatement.ts"
 import type { RowIdRisk } from "./transientRowIds.ts"
-
-/** Replaces empty blobs in parameters. Node up to 24.14 binds an empty blob as NULL if no memory backs it. */
-const emptyBlob = new Uint8Array(new ArrayBuffer(1), 0, 0)
-
-const isEmptyBlob = (value: Value): boolean => Text.isBytes(value) && value.length === 0
-
-const bindable = (params: ReadonlyArray<Value>): ReadonlyArray<Value> =>
-  params.some(isEmptyBlob) ? params.map((value) => isEmptyBlob(value) ? emptyBlob : value) : params
 
 /** Accepts both forms, because Node types every row as a record, even after `setReturnArrays`. */
 export const valuesOf = (row: Row): ReadonlyArray<Value> => Array.isArray(row) ? row : Object.values(row)
@@ -58,10 +49,10 @@ export class PreparedStatement {
       statement.setReadBigInts(bigints)
       const isIterated = isCapped || form === "numbered"
       statement.setReturnArrays(isIterated || form === "values")
-      if (!isIterated) return { rows: statement.all(...bindable(params)) }
+      if (!isIterated) return { rows: statement.all(...params) }
       return { rows: this.#collect(request, isCapped ? maxResultBytes : Infinity) }
     }
-    const { changes, lastInsertRowid } = runStatement(statement, ...bindable(params))
+    const { changes, lastInsertRowid } = runStatement(statement, ...params)
     if (form === "rows" || form === "values") return { rows: [] }
     // Report 0 changes unless the statement is DML. SQLite would report the previous statement's count.
     const typed = (value: number | bigint) => bigints ? value : Number(value)
@@ -72,14 +63,14 @@ export class PreparedStatement {
   iterate({ bigints, form, hasHeader, params }: Request): Iterator<Row> {
     this.#statement.setReadBigInts(bigints)
     this.#statement.setReturnArrays(form === "values")
-    const rows = this.#statement.iterate(...bindable(params))
+    const rows = this.#statement.iterate(...params)
     return hasHeader === true ? withHeader(this.#names, rows) : rows
   }
 
   /** Reads rows as arrays, because Node's iterator builds a record at twice the cost. */
   #collect({ form, params }: Request, maxBytes: number): ReadonlyArray<Row> {
     const keys = keysOf(this.#names, form)
-    const iterator: Iterator<Row> = this.#statement.iterate(...bindable(params))
+    const iterator: Iterator<Row> = this.#statement.iterate(...params)
     const rows: Array<Row> = []
     let bytes = 0
     try {

@@ -22,7 +22,6 @@ import {
 } from "node:fs"
 import { basename, dirname, join, resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { closing } from "../briefAccess.ts"
 import { ownTable } from "../determinism/authorizer.ts"
 import { Checkpointer } from "../files/checkpointer.ts"
 import { recordPath } from "../files/checkpointRecord.ts"
@@ -176,8 +175,7 @@ export class FileStore implements Store {
   }
 
   compact(database: DatabaseSync): void {
-    // The check needs its own connection, because it changes a pragma.
-    closing(this.#openReader(), assertPagesIntact)
+    this.#assertPagesIntact()
     const part = `${temporaryPath(this.#file)}-0`
     const descriptor = openSync(part, "w", fileMode)
     try {
@@ -196,6 +194,12 @@ export class FileStore implements Store {
       rmSync(part, { force: true })
     }
     for (const id of this.#pinned.keys()) this.#superseded.add(id)
+  }
+
+  /** The check needs its own connection, because it changes a pragma. */
+  #assertPagesIntact(): void {
+    using reader = this.#openReader()
+    assertPagesIntact(reader)
   }
 
   #openReader(): DatabaseSync {
@@ -239,10 +243,11 @@ export class FileStore implements Store {
  * Puts a file in WAL mode before it is installed, because afterwards any reader could block that change. `log` replaces
  * the sender's disk ID, so that the file is still recognized after a crash during a restore.
  */
-const prepareReplacement = (file: string, log?: number | null): void => closing(new DatabaseSync(file), (database) => {
+const prepareReplacement = (file: string, log?: number | null): void => {
+  using database = new DatabaseSync(file)
   if (log !== undefined) runStatement(database.prepare(`UPDATE ${ownTable} SET log = ?`), log)
   database.exec("PRAGMA journal_mode = WAL")
-})
+}
 
 /** Creates the file if it is missing. Opening and closing an existing file would release SQLite's locks. */
 const createFile = (file: string): void => {

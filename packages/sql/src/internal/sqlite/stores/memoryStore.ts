@@ -1,8 +1,6 @@
 /** An in-memory `Store`. */
 import { DatabaseSync } from "node:sqlite"
-import { closing } from "../briefAccess.ts"
 import { runStatement } from "../runStatement.ts"
-import * as Serialization from "../versions/serialization.ts"
 import type { Inspection, Replacement, Store } from "./store.ts"
 
 /**
@@ -36,7 +34,6 @@ export class MemoryStore implements Store {
   assertInPlace(): void {}
 
   replacement(): Replacement {
-    Serialization.assertSupported()
     const chunks: Array<Uint8Array> = []
     return {
       write: (chunk) => void chunks.push(chunk.slice()),
@@ -47,13 +44,11 @@ export class MemoryStore implements Store {
   }
 
   compact(database: DatabaseSync): void {
-    Serialization.assertSupported()
     // Vacuum into a `memdb` database, which both connections can open. It is freed when `copy` closes.
     const name = "file:/effect-raft-vacuum?vfs=memdb"
-    closing(new DatabaseSync(name), (copy) => {
-      runStatement(database.prepare("VACUUM INTO ?"), name)
-      this.#next = copy.serialize()
-    })
+    using copy = new DatabaseSync(name)
+    runStatement(database.prepare("VACUUM INTO ?"), name)
+    this.#next = copy.serialize()
   }
 
   pin(): void {}

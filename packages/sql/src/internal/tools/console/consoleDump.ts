@@ -4,7 +4,6 @@
  */
 import * as Realms from "effect-raft/shared/Realms"
 import { DatabaseSync } from "node:sqlite"
-import { closing } from "../../sqlite/briefAccess.ts"
 import { runStatement } from "../../sqlite/runStatement.ts"
 import { portable } from "../../statements/parsing/dump.ts"
 import { quote, scan, textOf, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
@@ -50,18 +49,18 @@ const insertsOf = (database: DatabaseSync, name: string, definition: string): Re
 }
 
 /** Returns the dump's statements on the table's shadow tables, and the inserts that replace them. */
-const decode = (name: string, definition: string, byTarget: ReadonlyMap<string | undefined, ReadonlyArray<Item>>) =>
-  closing(new DatabaseSync(":memory:", { defensive: false }), (database) => {
-    runStatement(database.prepare(definition))
-    const shadows = columnOf(database, "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0")
-    const replaced = shadows.flatMap((shadow) => byTarget.get(shadow.toLowerCase()) ?? [])
-    if (replaced.length === 0) return { replaced, inserts: [] }
-    for (const shadow of shadows) database.exec(`DELETE FROM ${quote(shadow)}`)
-    for (const { text } of replaced) if (text.startsWith("INSERT")) runStatement(database.prepare(text))
-    database.exec("PRAGMA writable_schema = RESET")
-    if (byTarget.has(name.toLowerCase())) throw new Error("the dump has its rows twice")
-    return { replaced, inserts: insertsOf(database, name, definition) }
-  })
+const decode = (name: string, definition: string, byTarget: ReadonlyMap<string | undefined, ReadonlyArray<Item>>) => {
+  using database = new DatabaseSync(":memory:", { defensive: false })
+  runStatement(database.prepare(definition))
+  const shadows = columnOf(database, "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0")
+  const replaced = shadows.flatMap((shadow) => byTarget.get(shadow.toLowerCase()) ?? [])
+  if (replaced.length === 0) return { replaced, inserts: [] }
+  for (const shadow of shadows) database.exec(`DELETE FROM ${quote(shadow)}`)
+  for (const { text } of replaced) if (text.startsWith("INSERT")) runStatement(database.prepare(text))
+  database.exec("PRAGMA writable_schema = RESET")
+  if (byTarget.has(name.toLowerCase())) throw new Error("the dump has its rows twice")
+  return { replaced, inserts: insertsOf(database, name, definition) }
+}
 
 /** Rewrites the statements up to the end of one transaction. Throws if a virtual table cannot be decoded. */
 const withVirtualTables = (items: ReadonlyArray<Item>): ReadonlyArray<Item> => {

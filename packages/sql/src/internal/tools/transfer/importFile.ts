@@ -7,7 +7,6 @@ import * as Stream from "effect/Stream"
 import { createReadStream } from "node:fs"
 import { resolve } from "node:path"
 import { importedPosition as position } from "../../sqlite/transfer/remainingCheck.ts"
-import { whyUnsupported } from "../../sqlite/versions/runtime.ts"
 import { headOf } from "../../statements/protocol/snapshotHeader.ts"
 import { failed } from "./sqlFileError.ts"
 import { startTasks } from "./taskProcess.ts"
@@ -45,8 +44,6 @@ const writeBackup = Effect.fnUntraced(function*(database: string, file: string, 
 }, Effect.mapError(failed))
 
 export const importFile = Effect.fnUntraced(function*({ path, publish, step }: Workspace, source: string) {
-  const unsupported = whyUnsupported()
-  if (unsupported !== undefined) return yield* failed(unsupported)
   const database = path("database")
   const backup = path("backup")
   const run = yield* startTasks(database)

@@ -11,7 +11,7 @@ import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type { Scope } from "effect/Scope"
 import type { Verdict } from "../../../sqlite/readers/admission.ts"
-import { InlineConnection, isSupported } from "../../../sqlite/readers/inlineConnection.ts"
+import { InlineConnection } from "../../../sqlite/readers/inlineConnection.ts"
 import type { Outcome, Request, ResultSet } from "../../../statements/protocol/statement.ts"
 import type { Writer } from "../../../workers/writer.ts"
 import type { Readers } from "../../backend/localBackend.ts"
@@ -144,7 +144,6 @@ export const open = Effect.fnUntraced(function*(
   pool: Pick<Readers, "read"> & Pick<Options, "judge">,
   drained: Effect.Effect<unknown>
 ): Effect.fn.Return<Pick<Readers, "read"> & Pick<InlineReads, "close">, never, Scope> {
-  if (!isSupported()) return { read: pool.read, close: () => {} }
   // Use the system clock, so that the time budgets also work under a test clock.
   const clock = Clock.Clock.defaultValue()
   const now = () => Monotonic.nowOf(clock)

@@ -4,7 +4,6 @@
  */
 import { DatabaseSync } from "node:sqlite"
 import { quote, tokensOf, unquoted } from "../../../statements/parsing/scanner.ts"
-import { closing } from "../../briefAccess.ts"
 import { mayBeLocal } from "../../determinism/errorClassification.ts"
 
 /**
@@ -51,7 +50,8 @@ export const withTrigger = <A>(
   database: DatabaseSync,
   sql: string,
   inspect: (sandbox: DatabaseSync, writes: ReadonlyArray<string>) => A
-): A => closing(new DatabaseSync(":memory:", { enableForeignKeyConstraints: false }), (sandbox) => {
+): A => {
+  using sandbox = new DatabaseSync(":memory:", { enableForeignKeyConstraints: false })
   for (const each of [...dependenciesOf(database, sql), sql]) rowsIfValid(sandbox, each)
   const columns = rowsIfValid(sandbox, triggerColumns)
   const table = quote(String(columns[0]?.["owner"]))
@@ -60,4 +60,4 @@ export const withTrigger = <A>(
     sandbox,
     columns.length === 0 ? [] : [`INSERT INTO ${table} DEFAULT VALUES`, update, `DELETE FROM ${table}`]
   )
-})
+}
