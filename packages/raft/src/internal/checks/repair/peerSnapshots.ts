@@ -19,7 +19,6 @@ import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPositio
 import { crc32, matches } from "../../../shared/Checksum.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { SnapshotExport } from "../../machine/snapshotExport.ts"
-import * as Base64 from "../../primitives/base64.ts"
 import * as JsonChannel from "../../primitives/jsonChannel.ts"
 
 const Request = Schema.Struct({
@@ -51,7 +50,7 @@ const Chunk = Schema.Struct({
   checksum: Schema.Finite,
   offset: Schema.Natural,
   isVerified: Schema.optionalKey(Schema.Boolean),
-  bytes: Base64.Bytes
+  bytes: Schema.Uint8ArrayFromBase64
 })
 export type Chunk = typeof Chunk.Type
 

@@ -1,9 +1,6 @@
-/** Makes `Schema.fromJsonString` parse with `JSON.parse`, because V8's `JSON.parse` can misread an escaped key. */
-import * as Effect from "effect/Effect"
+/** Recognizes `Schema.fromJsonString` in a schema. */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
-import * as SchemaGetter from "effect/SchemaGetter"
-import * as SchemaIssue from "effect/SchemaIssue"
 import type { Assumption } from "../../../../shared/Assumptions.ts"
 import { someLinked } from "../../ast/schemaAst.ts"
 
@@ -11,7 +8,7 @@ import { someLinked } from "../../ast/schemaAst.ts"
 const content = Symbol.for("~effect/Schema/content")
 
 /** Whether a link decodes a JSON string. A link with a reviver or replacer does not count: its options are hidden. */
-export const parsesJson = ({ transformation }: SchemaAST.Link): boolean => {
+const parsesJson = ({ transformation }: SchemaAST.Link): boolean => {
   const { mediaType, preserveSchema } = Object(Reflect.get(transformation.encode, content))
   return mediaType === "application/json" && preserveSchema === true
 }
@@ -27,10 +24,3 @@ export const jsonLinks: Assumption = {
     hasJsonString(Schema.fromJsonString(Schema.String).ast) &&
     !hasJsonString(Schema.fromJsonString(Schema.String, { reviver: String }).ast)
 }
-
-export const parseJson = SchemaGetter.transformEffect((text: string) =>
-  Effect.try({
-    try: (): unknown => JSON.parse(text),
-    catch: () => new SchemaIssue.InvalidValue({ message: "Expected a valid JSON string" })
-  })
-)

@@ -4,7 +4,7 @@
  * Effect's parsers recurse on the call stack, by a dozen frames per level in an untagged union, and would overflow the
  * stack even on values within the depth limit. This module copies a schema and wraps the parser of each
  * `Schema.suspend`. That parser is not part of Effect's public API. If another Effect version changes it, the copy
- * keeps Effect's parser. In either case, it gets the decoders of `jsonStrings.ts` and `utcStrings.ts`.
+ * keeps Effect's parser. In either case, it gets the decoders of `utcStrings.ts`.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -16,7 +16,6 @@ import { changed } from "../../ast/decodingDefault.ts"
 import { membersOf, someLinked, structOf, tagOf } from "../../ast/schemaAst.ts"
 import { isObject } from "../../ast/shape.ts"
 import { tooDeep } from "../../values/depthLimit.ts"
-import { hasJsonString, parseJson, parsesJson } from "./jsonStrings.ts"
 import { hasUtcString, utcDecoderOf } from "./utcStrings.ts"
 
 type AST = SchemaAST.AST
@@ -115,7 +114,7 @@ const changesOf = (ast: AST): object => {
 }
 
 const safeLink = (link: SchemaAST.Link): SchemaAST.Link => {
-  const decode = parsesJson(link) ? parseJson : utcDecoderOf(link)
+  const decode = utcDecoderOf(link)
   return changed(link, {
     to: stackSafe(link.to),
     transformation: decode === undefined ? link.transformation : changed(link.transformation, { decode })
@@ -128,7 +127,7 @@ const copies = new WeakMap<AST, AST>()
 export const stackSafe = (ast: AST): AST => {
   const known = copies.get(ast)
   if (known !== undefined) return known
-  const safe = someLinked(ast, SchemaAST.isSuspend) || hasJsonString(ast) || hasUtcString(ast)
+  const safe = someLinked(ast, SchemaAST.isSuspend) || hasUtcString(ast)
     ? changed(ast, { ...changesOf(ast), encoding: ast.encoding?.map(safeLink) })
     : ast
   copies.set(ast, safe)

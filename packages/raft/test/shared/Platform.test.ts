@@ -1,8 +1,7 @@
-/** Keys with escape sequences arrive as they were sent, although `JSON.parse` of Node 24 confuses them. */
-import { assert, describe, it } from "@effect/vitest"
+/** Keys with escape sequences arrive as they were sent. */
+import { assert, it } from "@effect/vitest"
 import { Effect, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
-import * as Json from "effect-raft/shared/Json"
 import { readRequest } from "../../src/internal/remote/protocol/clientMessages.ts"
 
 /** A backslash comes first: V8 then returns it in place of the keys that follow. */
@@ -15,26 +14,6 @@ const records = keys.map((key) => ({ b: 1, [key]: 2 }))
  */
 const confusable = (unique: string): ReadonlyArray<string> =>
   ["\\", "\n"].map((key) => `{"${unique}":1,${JSON.stringify(key)}:2}`)
-
-describe("Json.parse", () => {
-  it("does not return a key that it has parsed before", () => {
-    const texts = confusable("onlyInParse")
-    assert.deepStrictEqual(texts.map(Json.parse).map((value) => JSON.stringify(value)), texts)
-  })
-
-  it("returns every key as written, in order and at any depth", () => {
-    for (const record of records) {
-      const value = [record, { "\ue0001": record, "\r": ["\\\":", -1, null], z: JSON.stringify(record) }]
-      for (const text of [JSON.stringify(value), JSON.stringify(value, null, 1).replaceAll("\": ", "\" : ")]) {
-        assert.strictEqual(JSON.stringify(Json.parse(text)), JSON.stringify(value))
-      }
-    }
-  })
-
-  it.each(["{\"\\n\":}", "{\"\\x\":1}", "{\"\\n", "[\"\\n\":1]", "{\"\\n\":1}}"])("rejects %s", (text) => {
-    assert.throws(() => Json.parse(text), SyntaxError)
-  })
-})
 
 it("a member reads the escaped keys in a client's request unchanged", () => {
   for (const payload of [...confusable("onlyInRequest"), ...records.map((record) => JSON.stringify(record))]) {
