@@ -84,7 +84,7 @@ describe("the environment", () => {
     Effect.gen(function*() {
       assert.strictEqual(
         yield* errorIn({ RAFT_MAX_LOG_FORMAT: "0" }),
-        `SourceError: RAFT_MAX_LOG_FORMAT is "0", but must be removed, because every cluster rises to feature level 4`
+        `SourceError: RAFT_MAX_LOG_FORMAT is "0", but must be removed, because every cluster runs at feature level 5 or above`
       )
       const options = { maxLogFormat: 0, maxInbox: 1 }
       assert.throws(() => RaftConfig.layer(options), "`maxLogFormat` no longer exists")

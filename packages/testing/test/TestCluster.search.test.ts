@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, HashMap, Option, Random, Schema } from "effect"
 import type { Membership } from "effect-raft/engine"
 import * as Replicated from "effect-raft/Replicated"
+import * as OldLevels from "../../../test/fixtures/OldLevels.ts"
 import * as Seeds from "../../../test/fixtures/Seeds.ts"
 
 class Registers extends Replicated.Service<Registers>()("test/Registers", {
@@ -275,7 +276,7 @@ describe("a bug", () => {
     }
     const subject = {
       service: Flaky,
-      layer: Flaky.layer,
+      layer: OldLevels.nodesAt(4, Flaky.layer),
       model: {
         initial: 0,
         apply: (total: number, adds: boolean): readonly [number, number | boolean] =>
@@ -286,7 +287,7 @@ describe("a bug", () => {
         adds ? flaky.Add() : flaky.Total()
     }
 
-    const report = TestCluster.run(subject, { seed: 1, faults: 3, config: { featureLevel: 4 } })
+    const report = TestCluster.run(subject, { seed: 1, faults: 3 })
 
     assert.strictEqual(report.verdict, "not linearizable")
   })

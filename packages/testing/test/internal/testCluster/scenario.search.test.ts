@@ -3,6 +3,7 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Clock, Context, Effect, Fiber, Layer, Schema } from "effect"
 import { Raft, Replicated } from "effect-raft"
+import * as OldLevels from "../../../../../test/fixtures/OldLevels.ts"
 
 class Counter extends Replicated.Service<Counter>()("test/Counter", {
   state: Schema.Int,
@@ -126,9 +127,10 @@ it.effect("a scenario fails if its nodes diverge", () =>
       Add: (total) => [total + Math.random(), total],
       Total: (total) => total
     })
-    const asserts = TestCluster.scenario(nondeterministic, (cluster) => cluster.leader.run(add(1)), {
-      config: { featureLevel: 4 }
-    })
+    const asserts = TestCluster.scenario(
+      OldLevels.nodesAt(4, nondeterministic),
+      (cluster) => cluster.leader.run(add(1))
+    )
     assert.match(String(yield* Effect.exit(asserts)), /n\d has an alarm: /)
   }))
 

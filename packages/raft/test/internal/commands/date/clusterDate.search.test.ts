@@ -7,6 +7,7 @@ import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber, Random, Schema } from "effect"
 import { Raft, Replicated } from "effect-raft"
+import * as OldLevels from "../../../../../../test/fixtures/OldLevels.ts"
 import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 
 /** How far the date may be from the true one, in milliseconds. */
@@ -163,10 +164,10 @@ const run = (seed: number, hasDeploys: boolean) => {
   const mayLag = seed % 2 === 0
   const checker = new Checker()
   const versions = new Map(ids.map((id) => [id, 1]))
-  // The checker watches the handlers, so no trial may run them.
-  const config = { featureLevel: 4, electionTimeout: 500, heartbeatInterval: 150, snapshotEntries: 60, entriesKept: 10 }
+  const config = { electionTimeout: 500, heartbeatInterval: 150, snapshotEntries: 60, entriesKept: 10 }
   return TestCluster.scenario(
-    (node: Raft.Options) => checker.layerOf(versions.get(node.id)!)(node),
+    // The checker watches the handlers, so no trial may run them.
+    OldLevels.nodesAt(4, (node: Raft.Options) => checker.layerOf(versions.get(node.id)!)(node)),
     Effect.fnUntraced(function*(cluster) {
       const clock = yield* Clock.Clock
       checker.today = () => clock.currentTimeMillisUnsafe()

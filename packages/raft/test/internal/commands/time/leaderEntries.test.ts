@@ -3,6 +3,7 @@ import { TestCluster } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { Raft, Replicated, Transport } from "effect-raft"
+import * as OldLevels from "../../../../../../test/fixtures/OldLevels.ts"
 
 class Clock extends Replicated.Service<Clock>()("app/Clock", {
   state: Schema.Int,
@@ -96,7 +97,8 @@ describe("an idle cluster", () => {
 
   it.effect("compares no states for those entries", () =>
     TestCluster.scenario(
-      (options) => Layer.provide(layerOf(declared)(options), counting),
+      // From level 5, the side channel also carries the members' clocks.
+      (options) => Layer.provide(layerOf(declared)(options), [counting, OldLevels.at(4)]),
       (cluster) =>
         Effect.gen(function*() {
           yield* Effect.andThen(cluster.leader.run(stamp), Effect.sleep("10 seconds"))
@@ -105,8 +107,6 @@ describe("an idle cluster", () => {
           assert.strictEqual(notes, before)
           yield* Effect.andThen(cluster.leader.run(stamp), Effect.sleep("10 seconds"))
           assert.isAbove(notes, before)
-        }),
-      // From level 5, the side channel also carries the members' clocks.
-      { config: { featureLevel: 4 } }
+        })
     ))
 })

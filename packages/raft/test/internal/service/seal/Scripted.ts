@@ -3,6 +3,7 @@ import { TestCluster } from "@effect-raft/testing"
 import { assert } from "@effect/vitest"
 import { Cause, Effect, Exit, Logger, Schema } from "effect"
 import { Raft, Replicated } from "effect-raft"
+import * as OldLevels from "../../../../../../test/fixtures/OldLevels.ts"
 
 export const ids = ["n1", "n2", "n3"]
 
@@ -71,8 +72,8 @@ export const scenario = <S>(
 ) => {
   const built = build(script)
   return TestCluster.scenario(
-    built.layer,
+    script.featureLevel === undefined ? built.layer : OldLevels.nodesAt(script.featureLevel, built.layer),
     (cluster) => Effect.gen(() => body(operate<S>(cluster as never, built))),
-    { startDate: new Date(startDate), config: { featureLevel: script.featureLevel ?? 0 } }
+    { startDate: new Date(startDate) }
   ).pipe(Effect.provide(Logger.layer([])))
 }

@@ -7,6 +7,7 @@ import { DerivedCache } from "effect-raft/shared/DerivedCache"
 import * as Text from "effect-raft/shared/Text"
 import { CommandFailed, CommandUnsupported, type StateMachine } from "effect-raft/StateMachine"
 import { inspect } from "node:util"
+import * as OldLevels from "../../../../../../test/fixtures/OldLevels.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 type Machine = StateMachine["Service"]
@@ -205,12 +206,12 @@ describe("below feature level 5, a caller that mutates a result", () => {
     commands: { Touch: Replicated.command({ success: Offer }) },
     queries: { Get: Replicated.query({ success: Offer }), All: Replicated.query({ success: All }) }
   }) {}
-  const level4 = { config: { featureLevel: 4 } }
   const offer = () => ({ ends: new Date(0), tags: [] })
-  const layer = Offers.toLayer(
+  const unsealed = Offers.toLayer(
     { offer: offer(), all: HashMap.make(["a", new Date(0)]) },
     { Touch: (state) => [state, state.offer], Get: (state) => state.offer, All: (state) => state.all }
   )
+  const layer = OldLevels.nodesAt(4, unsealed)
 
   it("does not change the state through a reply, a query, a watch or a change", () =>
     Effect.runPromise(TestCluster.scenario(layer, (cluster) =>
@@ -226,7 +227,7 @@ describe("below feature level 5, a caller that mutates a result", () => {
         assert.lengthOf(results, 4)
         for (const { ends, tags } of results) tags.push(`${ends.setTime(1)}`)
         assert.deepStrictEqual(yield* offers.Get(), offer())
-      })), level4)))
+      })))))
 
   it("fails a TestCluster scenario if the result is a shared collection", async () => {
     const exit = await Effect.runPromiseExit(TestCluster.scenario(layer, (cluster) =>
@@ -235,7 +236,7 @@ describe("below feature level 5, a caller that mutates a result", () => {
         yield* Effect.andThen(touch, Effect.sleep("5 seconds"))
         for (const [, date] of yield* cluster.node("n3").run(Offers.use(({ All }) => All()))) date.setTime(1)
         yield* touch
-      }), level4))
+      })))
     assert.match(String(exit), /Failure.*state/s)
   })
 })
