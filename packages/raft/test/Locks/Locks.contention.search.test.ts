@@ -1,13 +1,17 @@
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Random } from "effect"
-import { Locks, Replicated } from "effect-raft"
+import { Locks, type Raft } from "effect-raft"
+import * as WithoutNormalization from "../../../../test/fixtures/WithoutNormalization.ts"
+
+const nodeOf = (normalizes: boolean) => (options: Raft.Options) =>
+  normalizes ? Locks.layer(options) : Layer.provide(Locks.layer(options), WithoutNormalization.layer)
 
 it.effect.each([{ normalizes: true }, { normalizes: false }, { normalizes: false, maxWait: 30 }])(
   "overlapping try-locks keep a lock in use, and do not starve a waiter (%j)",
   ({ maxWait, normalizes }) =>
     TestCluster.scenario(
-      (options) => Layer.provide(Locks.layer(options), Layer.succeed(Replicated.NormalizesStates, normalizes)),
+      nodeOf(normalizes),
       Effect.fnUntraced(function*(cluster) {
         yield* cluster.leader.run(Effect.sleep(1000))
         yield* cluster.network.change({ delay: [20, 30] })
@@ -32,7 +36,7 @@ it.effect.each([{ normalizes: true }, { normalizes: false }, { normalizes: false
 
 it.effect("a try-lock whose first response is late still gets a free lock, even without normalization", () =>
   TestCluster.scenario(
-    (options) => Layer.provide(Locks.layer(options), Layer.succeed(Replicated.NormalizesStates, false)),
+    nodeOf(false),
     (cluster) =>
       cluster.leader.run(Effect.gen(function*() {
         yield* Locks.withLock(Effect.void, "x")
@@ -45,7 +49,7 @@ it.effect.each([true, false])(
   "a try-lock does not overtake a slow waiter (normalization: %s)",
   (normalizes) =>
     TestCluster.scenario(
-      (options) => Layer.provide(Locks.layer(options), Layer.succeed(Replicated.NormalizesStates, normalizes)),
+      nodeOf(normalizes),
       (cluster) =>
         cluster.leader.run(Effect.gen(function*() {
           const request = (yield* Locks.Locks).Acquire({ name: "x", millis: 10_000, at: 0, ticket: "slow" })
@@ -58,7 +62,7 @@ it.effect.each([true, false])(
 
 it.effect("an interrupted try-lock has released the lock when it returns, even without normalization", () =>
   TestCluster.scenario(
-    (options) => Layer.provide(Locks.layer(options), Layer.succeed(Replicated.NormalizesStates, false)),
+    nodeOf(false),
     (cluster) =>
       cluster.leader.run(Effect.gen(function*() {
         const locks = yield* Locks.Locks

@@ -2,8 +2,9 @@
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it, vi } from "@effect/vitest"
 import { Context, Duration, Effect, Fiber, Layer } from "effect"
-import { RaftError, Replicated } from "effect-raft"
+import { MemoryNetwork, MemoryStorage, RaftError, Replicated } from "effect-raft"
 import * as InternalCommands from "effect-raft/shared/InternalCommands"
+import * as WithoutNormalization from "../../../../../test/fixtures/WithoutNormalization.ts"
 import * as QueueHandlers from "../../../src/internal/queue/queueHandlers.ts"
 import { Queues } from "../../../src/internal/queue/queuesService.ts"
 import { find, initial } from "../../../src/internal/queue/queuesState.ts"
@@ -77,9 +78,18 @@ it.effect("a worker takes an element over HTTP although `allows` forbids EnableR
 
 it.effect("while refunds cannot be enabled, a worker uses a late grant of the last attempt", () =>
   Effect.gen(function*() {
-    const queues = yield* Effect.provideService(withElement, Replicated.NormalizesStates, false)
+    const members = ["n1", "n2"].map((id) => ({ id, address: id }))
+    const start = (id: string) =>
+      Replicated.node([Queues.layer], { id, bootstrap: { members } }).pipe(
+        Layer.provide([WithoutNormalization.layer, MemoryStorage.layer]),
+        Layer.provide(MemoryNetwork.layerTransport),
+        Layer.fresh,
+        Layer.build
+      )
+    const queues = Context.get(yield* Effect.andThen(start("n2"), start("n1")), Queues)
+    yield* queues.Add(element)
     assert.strictEqual((yield* Effect.timeout(take(slowOnce(queues), 1), 30_000)).id, "only")
-  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
+  }).pipe(Effect.scoped, Effect.provide([RunningClock.layer, MemoryNetwork.layer()])))
 
 it.effect("an expired lease stays counted in entries before EnableRefunds", () =>
   Effect.gen(function*() {

@@ -1,9 +1,9 @@
 /** The ways in which a command's outcome depends on the release that the log follows. A replay must keep them. */
 import { firstIn } from "../../capabilities/serviceCapabilities.ts"
+import { findingsFor } from "../../state/normalize/ruleCapabilities.ts"
 import type { Findings, Rule } from "../../state/normalize/stateRule.ts"
 import * as HandlerResult from "../definition/handlerResult.ts"
 import { type HostedServices, isSingle } from "../definition/multiService.ts"
-import { findingsFor } from "./capabilities.ts"
 
 export interface CommandRules {
   readonly rule: Rule

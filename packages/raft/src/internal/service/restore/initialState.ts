@@ -35,10 +35,6 @@ export const findInitialLoss = (service: Service): string | undefined => {
   return lost && `the initial state of ${id} ${lost}`
 }
 
-/** Whether a command that returned the initial state would fail. */
-export const isLossy = ({ described: { codecs }, initial }: Service): boolean =>
-  rejectionOf(codecs.rules.normalized, initial) !== undefined
-
 /** The warnings about an initial state. */
 export const warningsOf = (service: Service): ReadonlyArray<string> =>
   [findInitialLoss(service) ?? findRejection(service), findInherited(service)].filter((each) => each !== undefined)

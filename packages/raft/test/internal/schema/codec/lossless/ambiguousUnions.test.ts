@@ -10,7 +10,7 @@ import { hasAmbiguousUnion } from "../../../../../src/internal/schema/codec/loss
 import * as PayloadEncoder from "../../../../../src/internal/schema/codec/payloads/payloadEncoder.ts"
 import * as Codecs from "../../../../../src/internal/service/format/codecs.ts"
 import * as StateMigrations from "../../../../../src/internal/service/format/stateMigrations.ts"
-import { findingsFor } from "../../../../../src/internal/service/legacy/capabilities.ts"
+import { findingsFor } from "../../../../../src/internal/state/normalize/ruleCapabilities.ts"
 import { wrappers } from "../../../../fixtures/OverlappingUnions.ts"
 
 type Codec = Schema.Codec<unknown, unknown>

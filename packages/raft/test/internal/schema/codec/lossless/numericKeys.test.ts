@@ -7,6 +7,7 @@ import {
   Context,
   Effect,
   HashMap,
+  Layer,
   Logger,
   Option,
   Schema,
@@ -17,11 +18,12 @@ import {
 } from "effect"
 import { Raft, Replicated } from "effect-raft"
 import * as Logs from "../../../../../../../test/fixtures/Logs.ts"
+import * as WithoutNormalization from "../../../../../../../test/fixtures/WithoutNormalization.ts"
 import * as PayloadCodecs from "../../../../../src/internal/remote/protocol/payloadCodecs.ts"
 import * as LosslessCodec from "../../../../../src/internal/schema/codec/lossless/losslessCodec.ts"
 import * as Registry from "../../../../../src/internal/service/definition/registry.ts"
 import * as Codecs from "../../../../../src/internal/service/format/codecs.ts"
-import { findingsFor } from "../../../../../src/internal/service/legacy/capabilities.ts"
+import { findingsFor } from "../../../../../src/internal/state/normalize/ruleCapabilities.ts"
 import { capability } from "../../../../../src/internal/state/normalize/stateRule.ts"
 import * as TypedCluster from "../../../../clusters/TypedCluster.ts"
 
@@ -183,12 +185,13 @@ it.effect("a migration that returns such a key warns", () =>
 
 const withAlias = { 7: "ann", ["7".padStart(3, "0")]: "bob" }
 
-/** Runs a test on a one-node cluster, and returns the node's warnings. */
+/** Runs a test on a cluster, and returns its warnings. */
 const warningsOf = <E>(
-  test: (cluster: Effect.Success<ReturnType<typeof TypedCluster.make>>) => Effect.Effect<unknown, E, Scope.Scope>
+  test: (cluster: Effect.Success<ReturnType<typeof TypedCluster.make>>) => Effect.Effect<unknown, E, Scope.Scope>,
+  voters = ["n1"]
 ) => {
   const warnings: Array<string> = []
-  return Effect.flatMap(TypedCluster.make({}, ["n1"]), test).pipe(
+  return Effect.flatMap(TypedCluster.make({}, voters), test).pipe(
     Effect.scoped,
     Effect.provide([RunningClock.layer, Logs.into(warnings)]),
     Effect.map(() => warnings.filter((text) => text.includes(`the key "007"`)))
@@ -209,10 +212,16 @@ it.effect.each([
 ])(
   "a node warns when $event such a key of an older state",
   ({ event, takesSnapshot }) =>
-    warningsOf(Effect.fnUntraced(function*(cluster) {
-      const node = yield* Effect.provideService(cluster.start("n1", Owners.layer), Replicated.NormalizesStates, false)
-      yield* Effect.delay(Context.get(node, Owners).Put({ id: "007", owner: "bob" }), "2 seconds")
-      yield* takesSnapshot ? Context.get(node, Raft.Raft).snapshot : cluster.start("n1", Owners.layer)
-      yield* Effect.sleep("5 seconds")
-    })).pipe(Effect.map((warnings) => assert.include(warnings.join(), event)))
+    warningsOf(
+      Effect.fnUntraced(function*(cluster) {
+        const older = (options: Raft.Options) => Layer.provide(Owners.layer(options), WithoutNormalization.layer)
+        const node = yield* cluster.start("n1", older)
+        yield* cluster.start("n2", older)
+        yield* Effect.delay(Context.get(node, Owners).Put({ id: "007", owner: "bob" }), "2 seconds")
+        if (takesSnapshot) yield* Context.get(node, Raft.Raft).snapshot
+        else for (const id of ["n1", "n2"]) yield* cluster.start(id, Owners.layer)
+        yield* Effect.sleep("5 seconds")
+      }),
+      ["n1", "n2"]
+    ).pipe(Effect.map((warnings) => assert.include(warnings.join(), event)))
 )

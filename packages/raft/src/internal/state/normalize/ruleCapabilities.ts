@@ -1,16 +1,13 @@
 /**
- * Release 0.5.0 splits normalization into ten capabilities, and requests only those that its schemas need. Later
- * versions request them together, apart from `unneededBy`. That release accepts all ten.
+ * The ten capabilities of normalization, and the losses that each rejects. A node requests them together, but the logs
+ * of releases up to 0.13.0 may enable only some of them, or disable them again.
  *
- * **Frozen.** After a change of schema, that release applies entries without the new schema's checks until all members
- * request them. A replay must accept the same commands.
+ * **Frozen.** Those releases apply an entry without the checks that its log has not enabled, and a replay must accept
+ * the same commands.
  */
 import { sharedRowsCapability } from "../../capabilities/serviceCapabilities.ts"
-import { some } from "../../schema/ast/schemaAst.ts"
-import { shapeOf } from "../../schema/ast/shape.ts"
 import { isTooDeep } from "../../schema/values/depthLimit.ts"
-import { capability, type Findings, type Loss } from "../../state/normalize/stateRule.ts"
-import { isLossy, type Service } from "../restore/initialState.ts"
+import { capability, type Findings, type Loss } from "./stateRule.ts"
 
 /** The losses that each capability rejects. */
 const rejected: Readonly<Record<string, ReadonlyArray<Loss>>> = {
@@ -27,21 +24,6 @@ const rejected: Readonly<Record<string, ReadonlyArray<Loss>>> = {
 }
 
 export const capabilities: ReadonlyArray<string> = Object.keys(rejected)
-
-const hasEncodedTag = ({ described }: Service): boolean =>
-  some(described.state.ast, (ast) => {
-    const shape = ast._tag === "Union" ? shapeOf(ast) : undefined
-    return shape?._tag === "Union" && shape.hasEncodedTag
-  })
-
-/**
- * The capabilities that a node with these services does not request. The logs of existing clusters lack them, and their
- * schemas do not need them.
- */
-export const unneededBy = (services: ReadonlyArray<Service>): ReadonlyArray<string> => [
-  ...services.some(isLossy) ? [] : ["effect-raft/stable-states"],
-  ...services.some(hasEncodedTag) ? [] : ["effect-raft/encoded-tags"]
-]
 
 /** Creates empty findings for the capabilities that the cluster has enabled. */
 export const findingsFor = (agreed: ReadonlyArray<string>): Findings => {
