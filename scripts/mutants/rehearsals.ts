@@ -43,36 +43,12 @@ export const rehearsals: ReadonlyArray<Row> = [
     test: "packages/raft/test/integration/Rehearse.hashes.test.ts"
   },
   {
-    name: "forecast-freezes-nothing",
-    file: "raft/frozenCopy.ts",
-    find: "    this.#freezer.freeze(frozen, before)\n",
-    replace: "",
-    removes: "lists a change in place before `finalize`",
-    test: "packages/raft/test/integration/Rehearse.finalize.test.ts"
-  },
-  {
-    name: "forecast-loses-refused-rows",
-    file: "raft/frozenCopy.ts",
-    find: "this.#keep(diff.corrected, frozen)",
-    replace: "this.#keep(expected, frozen)",
-    removes: "repeats each call on the state that it had",
-    test: "packages/raft/test/integration/Rehearse.finalize.test.ts"
-  },
-  {
-    name: "forecast-trusts-a-stale-copy",
-    file: "raft/sealedService.ts",
-    find: "isReplayed && !isExact",
-    replace: "false",
-    removes: "blames no handler for an earlier change in place",
-    test: "packages/raft/test/integration/Rehearse.finalize.test.ts"
-  },
-  {
     name: "rehearsal-reads-the-real-clock",
     file: "packages/raft/src/internal/rehearsal/release.ts",
     find: "  entryClock.isAlwaysOn = true\n",
     replace: "",
     removes: "does not report a handler that reads the clock",
-    test: "packages/raft/test/integration/Rehearse.finalize.test.ts"
+    test: "packages/raft/test/integration/Rehearse.handlers.test.ts"
   },
   {
     name: "rehearsal-misses-a-tightened-check",
@@ -85,9 +61,17 @@ export const rehearsals: ReadonlyArray<Row> = [
   {
     name: "rehearsal-unseals-a-new-on-due",
     file: "raft/newVersions.ts",
-    find: "isSealed: () => isSealed",
+    find: "isSealed: constTrue",
     replace: "isSealed: () => false",
-    removes: "checks the states of a new `onDue` at feature level 5",
+    removes: "checks the states of a new `onDue`",
+    test: "packages/raft/test/integration/Rehearse.sealed.test.ts"
+  },
+  {
+    name: "rehearsal-unseals-a-new-command",
+    file: "raft/newVersions.ts",
+    find: "const invalid = isSealed ? undefined : inChange(service, state, slot.state)?.reason",
+    replace: "const invalid = undefined",
+    removes: "checks the state of a new version on an entry from before the seal",
     test: "packages/raft/test/integration/Rehearse.sealed.test.ts"
   },
   {

@@ -8,17 +8,13 @@ import * as Stream from "effect/Stream"
 import type { Index } from "../engine/data/LogPosition.ts"
 import type { Entries } from "../Entries.ts"
 import { SessionTable } from "../internal/commands/sessions/sessionTable.ts"
-import * as SessionTableSnapshot from "../internal/commands/sessions/sessionTableSnapshot.ts"
 import type { RowCount, StepCount } from "../internal/rehearsal/data/dataChanges.ts"
 import * as FinalChecks from "../internal/rehearsal/finalChecks.ts"
-import type { Fact } from "../internal/rehearsal/forecast/fact.ts"
-import { SealedReplay } from "../internal/rehearsal/forecast/sealedReplay.ts"
 import { Lockstep } from "../internal/rehearsal/lockstep.ts"
 import * as LogReader from "../internal/rehearsal/logReader.ts"
 import { notDeployed, RehearsalError } from "../internal/rehearsal/rehearsalError.ts"
 import * as Release from "../internal/rehearsal/release.ts"
 import * as ReplayTime from "../internal/rehearsal/replayTime.ts"
-import { type Failure, type Forecast, forecastIn } from "../internal/rehearsal/report/afterFinalize.ts"
 import { dataIn } from "../internal/rehearsal/report/data.ts"
 import { type Problem, problemsIn } from "../internal/rehearsal/report/problems.ts"
 import { uncheckedIn } from "../internal/rehearsal/report/unchecked.ts"
@@ -27,21 +23,8 @@ import { Tally } from "../internal/rehearsal/tally.ts"
 import { printable, Printer } from "../internal/rehearsal/values/printer.ts"
 import type { NodeLayer } from "../internal/service/definition/serviceClass.ts"
 import { ruleFor } from "../internal/state/normalize/stateRule.ts"
-import * as Monotonic from "../shared/Monotonic.ts"
 
 export {
-  /**
-   * One cause for which calls would fail, or be refused, once the cluster is finalized.
-   *
-   * @category models
-   */
-  type Failure,
-  /**
-   * What a replay with the seal on has found.
-   *
-   * @category models
-   */
-  type Forecast,
   /**
    * One cause for which a deploy is unsafe.
    *
@@ -101,12 +84,6 @@ export interface Progress {
 export interface Report {
   /** The likeliest root cause comes first. Deploy only if there is none. */
   readonly problems: ReadonlyArray<Problem>
-  /**
-   * What would fail once the cluster is finalized. It does not affect the deploy. Absent for a finalized cluster, or if
-   * the new version cannot load the data. A `kind` is `ChangesInPlace`, `NotDeterministic`, `InvalidState`,
-   * `InvalidRows` or `DateDeadline`.
-   */
-  readonly afterFinalize?: ReadonlyArray<Failure>
   /** `reason` says why a rollback is impossible, or until when it is possible. */
   readonly rollback: { readonly isPossible: boolean; readonly reason?: string }
   /**
@@ -183,35 +160,4 @@ export const run = <E>(
       ),
       unchecked: uncheckedIn(all, skipped)
     }
-  }).pipe(withoutLogs)
-
-/**
- * Replays the entries with the services that will run after `finalize`, and repeats each call with the seal on. Returns
- * nothing if the cluster is finalized, or if these services cannot load the data.
- *
- * Call it after each `run`, because its further calls of a handler may change a variable that the handler reads.
- *
- * @category running
- */
-export const forecast = <E>(
-  layers: Layers,
-  { entries, last, snapshot }: Data<E>,
-  onProgress: (progress: Progress) => void = constVoid
-): Effect.Effect<Forecast | undefined, E | RehearsalError> =>
-  Effect.gen(function*() {
-    const clock = yield* Clock.Clock
-    const table = new SessionTable()
-    const release = yield* Release.make(layers, table, ReplayTime.make(table, clock.currentTimeMillisUnsafe()))
-    const replay = new SealedReplay(release, table, () => Monotonic.nowOf(clock))
-    if (snapshot !== undefined) {
-      yield* SessionTableSnapshot.restore({ restore: () => Effect.void }, table, snapshot.bytes)
-      if (replay.isSealed || (yield* release.restore(snapshot.bytes)) !== undefined) return undefined
-    }
-    const tally = new Tally<Fact>()
-    const start = snapshot?.index ?? 0
-    const onApplied = (index: Index) => onProgress({ stage: "replaying", done: index - start, total: last - start })
-    const unsealed = Stream.takeWhile(Stream.rechunk(entries, 1), () => !replay.isSealed)
-    yield* Stream.runForEach(unsealed, yield* LogReader.make(replay, table, tally, onApplied))
-    if (replay.isSealed || release.list.obstacle !== undefined) return undefined
-    return forecastIn(tally.add(replay.finish()).all)
   }).pipe(withoutLogs)

@@ -171,11 +171,6 @@ export const tightenInTwoDeploys = "The check also fails the logged calls in a r
 export const tightenAfterSnapshot = "Correct any stored rows that fail the check, and run `effect-raft snapshot` for " +
   "each node before you deploy it"
 
-/** For a handler whose logged calls differ between two replays of the same version. */
-export const snapshotBeforeRestart = "The handler is not deterministic, so each replay gives other results, even " +
-  "without an edit. Run `effect-raft snapshot` for each node before it restarts, and let a new `version` take the " +
-  "value in its payload"
-
 /** For an optional field that one member lacks, while another stores it as `undefined`. */
 export const omitUndefined =
   "Members tell an absent key from `undefined`. Declare the field with `Schema.optionalKey`, " +

@@ -90,6 +90,7 @@ describe.each(["cluster", "date"] as const)("a service in %s time", (time) => {
   const newEdit = (edit: typeof schedule) => release({ version: 2, previousEdit: schedule, edit })
   const capabilities = [`app/Shop+${time}`, "app/Shop+due"]
   const log = [{ time: 1, date: date + 1 }, seal(...capabilities), edit(500), edit(900), edit(950), { time: 500 }]
+  const unsealed = log.with(1, enable(...capabilities))
   const after = (next: ReturnType<typeof release>, entries = log) =>
     Effect.map(rehearse(release(), next, entries), found)
 
@@ -123,16 +124,19 @@ describe.each(["cluster", "date"] as const)("a service in %s time", (time) => {
         [newEdit((state) => ({ ...state, stamp: parseInt(randomUUID().slice(-12), 16) })), "is not deterministic"]
       ] as const
       for (const [next, cause] of cases) {
-        const { problems } = yield* rehearse(release(), next, log)
-        assert.deepStrictEqual(problems.map(({ kind }) => kind), ["NewVersionFails"], cause)
-        assert.include(problems[0]?.example, cause)
+        // A state from before the seal is not frozen.
+        for (const entries of cause.endsWith("in place") ? [log] : [log, unsealed]) {
+          const { problems } = yield* rehearse(release(), next, entries)
+          assert.deepStrictEqual(problems.map(({ kind }) => kind), ["NewVersionFails"], cause)
+          assert.include(problems[0]?.example, cause)
+        }
       }
     }))
 
-  it.effect("reports a new due that returns a date only in cluster time, and only at feature level 5", () =>
+  it.effect("reports a new due that returns a date only in cluster time", () =>
     Effect.gen(function*() {
       const next = newDue(close, { due: ({ at }) => at.length > 0 ? date + 1000 : Infinity })
       assert.lengthOf(yield* after(next), time === "date" ? 0 : 1)
-      assert.isEmpty(yield* after(next, log.with(1, enable(...capabilities))))
+      assert.lengthOf(yield* after(next, unsealed), time === "date" ? 0 : 1)
     }))
 })

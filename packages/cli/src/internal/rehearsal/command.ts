@@ -37,7 +37,7 @@ const parameters = {
     Flag.withDescription("Module of the deployed version, if its services were elsewhere. Repeat it for each module"),
     Flag.atLeast(0)
   ),
-  beforeFinalize: toggle("before-finalize", "Also exit with 1 if calls would fail after finalize"),
+  beforeFinalize: Flag.withHidden(toggle("before-finalize", "Removed")),
   json: Output.flag
 }
 
@@ -51,6 +51,11 @@ const sourceOf = ({ backup, directory }: Input): Effect.Effect<Application.Sourc
 
 const rehearse = Effect.fnUntraced(
   function*(input: Input, setStatus: (status: string) => void) {
+    if (input.beforeFinalize) {
+      return yield* cannotRun(
+        "--before-finalize has been removed. If the cluster is below feature level 5, rehearse and finalize on 0.13.0"
+      )
+    }
     const source = yield* sourceOf(input)
     const modules = yield* Effect.forEach(input.modules, Modules.current)
     const main = yield* Effect.orDie(Effect.fromNullishOr(modules[0]))
@@ -69,9 +74,6 @@ const rehearse = Effect.fnUntraced(
       run(before.layers, after.layers, { ...source, onProgress: (each) => setStatus(ReportText.progress(each)) }),
       (reason) => cannotRun(`${reason}\n${versions}`)
     )
-    if (input.beforeFinalize && report.afterFinalize === undefined && report.problems.length === 0) {
-      return yield* cannotRun("the cluster is finalized already, or the application's packages are older than 0.13.0")
-    }
     const built = release.built.map((name) => `Edits of the package ${name}: both versions used its current build.`)
     return { versions, report: { ...report, unchecked: [...built, ...report.unchecked] } }
   },
@@ -89,14 +91,13 @@ export const command = Command.make(
       Effect.sync(() => status)
     )
     yield* Output.print(input.json, `${versions}\n\n${ReportText.report(report)}`, report)
-    const failures = input.beforeFinalize ? report.afterFinalize ?? [] : []
-    if (report.problems.length + failures.length > 0) return yield* new Failure({ code: 1 })
+    if (report.problems.length > 0) return yield* new Failure({ code: 1 })
   })
 ).pipe(
   Command.withShortDescription("Try a deploy on a node's data or a backup"),
   Command.withDescription(
     "Runs the services of the deployed version and of the working tree on real data, which it only reads. Reports "
-      + "undeclared edits, failed migrations, invalid rows, and the calls that would fail after finalize. "
+      + "undeclared edits, failed migrations and invalid rows. "
       + "Exits with 1 on a problem, and with 2 if it could not run."
   ),
   Command.withExamples([
@@ -107,10 +108,6 @@ export const command = Command.make(
     {
       command: "effect-raft rehearse v12 src/Shop.ts src/Mail.ts --backup monday.backup",
       description: "Try the migrations of two services on a backup"
-    },
-    {
-      command: "effect-raft rehearse HEAD src/Shop.ts --directory data --before-finalize",
-      description: "List the calls that would fail after finalize"
     }
   ])
 )

@@ -95,11 +95,9 @@ export interface Migrated {
 
 export type Fact = Flaw | Omission | Compared | Migrated | NewSteps
 
-export type Finding<F = Fact> = F & {
+export type Finding = Fact & {
   /** The number of calls or rows. Default: 1. */
   readonly count?: number
-  /** The index of the entry. */
-  readonly at?: number | undefined
   /** Runs only for the first finding of a fact, and before the next entry is applied. */
   readonly example?: () => string
 }

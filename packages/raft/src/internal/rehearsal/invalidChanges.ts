@@ -3,7 +3,7 @@ import { tryOr } from "../primitives/resourceErrors.ts"
 import type { HostedService } from "../service/definition/hostedService.ts"
 import * as DryRun from "../service/seal/dryRun.ts"
 
-export interface Invalid {
+interface Invalid {
   /** `InvalidRows` means that the checked part was invalid before the change too. */
   readonly cause: "InvalidRows" | "InvalidState"
   readonly reason: string

@@ -1,34 +1,21 @@
-/** Feeds log entries to a `Replay` through the node's own deduplication, cluster time and capabilities. */
+/** Feeds log entries to a `Lockstep` through the node's own deduplication, cluster time and capabilities. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import * as Stream from "effect/Stream"
 import * as Entries from "../../Entries.ts"
-import { type Command, StateMachine } from "../../StateMachine.ts"
+import { StateMachine } from "../../StateMachine.ts"
 import { EngineClock } from "../clocks/engineClock.ts"
 import { SessionStateMachine } from "../commands/apply/sessionStateMachine.ts"
 import * as EntryFormat from "../commands/entryFormat.ts"
 import type { SessionTable } from "../commands/sessions/sessionTable.ts"
 import { lineOf } from "../reporting/defects.ts"
-import type { Finding } from "./finding.ts"
+import type { Findings } from "./finding.ts"
+import type { Lockstep } from "./lockstep.ts"
 import { notDeployed, RehearsalError } from "./rehearsalError.ts"
-import type { Tagged, Tally } from "./tally.ts"
+import type { Tally } from "./tally.ts"
 import { printable } from "./values/printer.ts"
-
-type Findings<F> = ReadonlyArray<Finding<F>>
-
-/** Applies the entries to one release or two, and returns what it finds. */
-export interface Replay<F> {
-  /** Why the log cannot be that of the deployed release. */
-  readonly foreign?: string | undefined
-  readonly apply: (command: Command) => Effect.Effect<Findings<F>>
-  readonly agree: () => Effect.Effect<Findings<F>>
-  readonly due: () => number
-  readonly wake: (now: number, index: number) => Findings<F>
-  /** Runs after each batch of entries. */
-  readonly endBatch: () => Findings<F>
-}
 
 /** A batch ends at each change of the time, and slicing costs as much as the slice is long. */
 const maxBatch = 64
@@ -41,13 +28,8 @@ const enabledAt = (batch: Entries.Entries): ReadonlyArray<string> =>
 
 /** Returns a function that applies entries. `onApplied` receives the last index of each batch. */
 export const make = Effect.fnUntraced(
-  function*<F extends Tagged>(
-    replay: Replay<F>,
-    sessionTable: SessionTable,
-    tally: Tally<F>,
-    onApplied: (index: number) => void
-  ) {
-    const count = (findings: Findings<F>): void => void tally.add(findings)
+  function*(replay: Lockstep, sessionTable: SessionTable, tally: Tally, onApplied: (index: number) => void) {
+    const count = (findings: Findings): void => void tally.add(findings)
     let index = 0
     // This state machine supports whatever the log enables, because each release checks the capabilities itself.
     const abilities = [...sessionTable.agreed]

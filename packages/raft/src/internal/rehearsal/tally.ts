@@ -1,29 +1,23 @@
 /** Counts the findings of equal facts, so that a long log needs no more memory than a short one. */
 import type { Fact, Finding } from "./finding.ts"
 
-export interface Tagged {
-  readonly _tag: string
-}
-
-export interface Counted<F = Fact> {
-  readonly fact: F
+export interface Counted {
+  readonly fact: Fact
   readonly count: number
   /** The example of the first finding. */
   readonly example: string
-  /** The entry of the first finding, if that names one. */
-  readonly at?: number | undefined
 }
 
 /** The code bounds the facts of most tags, but a log can name any number of unknown commands. */
 const maxFactsPerTag = 500
 
-const keyOf = (fact: Tagged): string => JSON.stringify({ ...fact, count: undefined, at: undefined })
+const keyOf = (fact: Fact): string => JSON.stringify({ ...fact, count: undefined })
 
-export class Tally<F extends Tagged = Fact> {
-  readonly #counted = new Map<string, Counted<F>>()
+export class Tally {
+  readonly #counted = new Map<string, Counted>()
   readonly #factsPerTag = new Map<string, number>()
 
-  add(findings: Iterable<Finding<F>>): this {
+  add(findings: Iterable<Finding>): this {
     for (const finding of findings) {
       const key = keyOf(finding)
       const known = this.#counted.get(key) ?? this.#start(finding)
@@ -32,19 +26,19 @@ export class Tally<F extends Tagged = Fact> {
     return this
   }
 
-  countOf(fact: F): number {
+  countOf(fact: Fact): number {
     return this.#counted.get(keyOf(fact))?.count ?? 0
   }
 
   /** In the order of their first findings. */
-  get all(): ReadonlyArray<Counted<F>> {
+  get all(): ReadonlyArray<Counted> {
     return [...this.#counted.values()]
   }
 
-  #start(finding: Finding<F>): Counted<F> | undefined {
+  #start(finding: Finding): Counted | undefined {
     const facts = this.#factsPerTag.get(finding._tag) ?? 0
     if (facts === maxFactsPerTag) return undefined
     this.#factsPerTag.set(finding._tag, facts + 1)
-    return { fact: finding, count: 0, example: finding.example?.() ?? "", at: finding.at }
+    return { fact: finding, count: 0, example: finding.example?.() ?? "" }
   }
 }

@@ -13,8 +13,7 @@ const messages = [
 const isRefusal = ({ message }: Error): boolean =>
   message.startsWith(refusal) || messages.some((each) => each.test(message))
 
-export const isFrozenWrite = (defect: unknown): boolean =>
-  tryOr(() => defect instanceof TypeError && isRefusal(defect), false)
+const isFrozenWrite = (defect: unknown): boolean => tryOr(() => defect instanceof TypeError && isRefusal(defect), false)
 
 /** Returns any other defect unchanged. `label` names the handler. */
 export const explain = (label: string, defect: unknown): unknown =>
