@@ -83,9 +83,6 @@ export const schemaIds: Assumption = {
 
 const openTypes: ReadonlyArray<SchemaAST.AST["_tag"]> = ["Any", "Unknown", "ObjectKeyword", "Suspend"]
 
-/** Whether a schema is recursive, or has a part that accepts any object. */
-export const hasOpenType = (ast: SchemaAST.AST): boolean => some(ast, ({ _tag }) => openTypes.includes(_tag))
-
 /** Whether the values of a schema consist only of primitives, arrays and plain objects without symbol keys. */
 export const isPlainData = (ast: SchemaAST.AST): boolean =>
   !some(ast, (each) =>

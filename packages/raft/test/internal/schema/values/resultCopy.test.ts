@@ -1,7 +1,7 @@
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { DateTime, Effect, Exit, Option, Schema } from "effect"
-import { ReplicatedRef } from "effect-raft"
+import { DateTime, Effect, Exit, Option, Result, Schema } from "effect"
+import { Replicated, ReplicatedRef, Table } from "effect-raft"
 import { copyOf } from "../../../../src/internal/schema/values/resultCopy.ts"
 
 it("copies a cyclic result without unrolling the cycle", () => {
@@ -153,3 +153,44 @@ it("never runs a setter of a row's class", () => {
   Object.defineProperty(Guarded.prototype, "at", { set })
   assert.strictEqual(Object(copyOf(row)).at, row.at)
 })
+
+class User extends Schema.Class<User>("User")({
+  name: Schema.String,
+  photo: Schema.Uint8Array,
+  tags: Schema.mutable(Schema.Array(Schema.String)),
+  since: Schema.Date
+}) {}
+
+const Users = Table.schema(Schema.Int, User, { indexes: {} })
+const page = Schema.Array(Schema.Tuple([Schema.Int, User]))
+const user = () => new User({ name: "Ada", photo: Uint8Array.of(1), tags: ["a"], since: new Date(1) })
+
+class Directory extends Replicated.Service<Directory>()("app/Directory", {
+  state: Users,
+  commands: {},
+  queries: {
+    All: Replicated.query({ success: page }),
+    Checked: Replicated.query({ success: page, error: Schema.String })
+  }
+}) {
+  static readonly layer = Directory.toLayer(Table.fromIterable(Users, [[1, user()], [2, user()]]), {
+    All: (users) => [...users],
+    Checked: (users) => Result.succeed([...users])
+  })
+}
+
+it.effect("mutating a page does not change a state with bytes, which cannot be frozen", () =>
+  TestCluster.scenario(Directory.layer, (cluster) =>
+    cluster.leader.run(Effect.gen(function*() {
+      const directory = yield* Directory
+      for (const query of [directory.All, directory.Checked, directory.All, directory.Checked]) {
+        const rows = yield* query()
+        assert.deepStrictEqual(rows, [[1, user()], [2, user()]])
+        for (const [, row] of rows) {
+          row.photo.fill(2)
+          row.tags.push("b")
+          row.since.setTime(2)
+          Object.assign(row, { name: "Grace" })
+        }
+      }
+    }))))
