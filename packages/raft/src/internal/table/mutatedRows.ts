@@ -1,18 +1,18 @@
 /**
- * Repairs the indexes of a row that a handler has edited in place. From feature level 5 a stored row is frozen, but
- * older entries must replay as they ran.
+ * Repairs the indexes of a row that a handler has edited in place. A new row is mutable until its handler returns, and
+ * every row is while an entry from below feature level 5 replays.
  *
  * A row that was mutated no longer yields the positions at which the indexes hold it. A checksum of those positions
  * reveals that. It lies beside the row, in the leaf that a write copies anyway. From its first mutated row on, a table
  * records the positions themselves, so that only one repair needs a scan. Both kinds of record give the same results,
  * because a restore returns a single member to checksums.
  */
-import * as Btree from "../../sortedMap/btree.ts"
-import * as BulkLoad from "../../sortedMap/bulkLoad.ts"
-import { endOf, type Key, textOf } from "../../sortedMap/keyOrder.ts"
-import { checksumOf, type IndexSet, move, type Placement } from "../indexSet.ts"
-import { IndexWalk } from "../indexWalk.ts"
-import type * as TableIndex from "../tableIndex.ts"
+import * as Btree from "../sortedMap/btree.ts"
+import * as BulkLoad from "../sortedMap/bulkLoad.ts"
+import { endOf, type Key, textOf } from "../sortedMap/keyOrder.ts"
+import { checksumOf, type IndexSet, move, type Placement } from "./indexSet.ts"
+import { IndexWalk } from "./indexWalk.ts"
+import type * as TableIndex from "./tableIndex.ts"
 
 /** Reads the placements from the indexes, because further rows may have been mutated. */
 const placementsIn = <K extends Key, V>({ rows, trees }: IndexSet<K, V>): Btree.Node<K, Placement> => {

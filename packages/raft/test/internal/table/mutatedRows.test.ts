@@ -3,10 +3,10 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Option, Record, Result, Schema } from "effect"
 import { CommandFailed } from "effect-raft/StateMachine"
 import * as Table from "effect-raft/Table"
-import { sealedCapability, sharedRowsCapability } from "../../../../src/internal/capabilities/serviceCapabilities.ts"
-import { hasConsumed } from "../../../../src/internal/service/machine/backlogProgress.ts"
-import { declarationsOf, machineOf, start } from "../../../fixtures/DeclaredStates.ts"
-import { assertChecksums } from "../../../fixtures/rowChecksums.ts"
+import { sealedCapability, sharedRowsCapability } from "../../../src/internal/capabilities/serviceCapabilities.ts"
+import { hasConsumed } from "../../../src/internal/service/machine/backlogProgress.ts"
+import { declarationsOf, machineOf, start } from "../../fixtures/DeclaredStates.ts"
+import { assertChecksums } from "../../fixtures/rowChecksums.ts"
 
 class Row extends Schema.Class<Row>("Row")({
   isOpen: Schema.mutableKey(Schema.Boolean),
@@ -164,4 +164,18 @@ it.effect("two tables that share their rows keep the checksums of their own inde
     const state = yield* machine.current
     assert.deepStrictEqual([Table.due(state.up, "byValue"), Table.due(state.down, "byValue")], [-1, -200])
     for (const table of [state.up, state.down]) assertChecksums(table)
+  }))
+
+it.effect("the indexes of a sealed state follow a new row that its handler edits in place", () =>
+  Effect.gen(function*() {
+    const { update } = yield* start(declarations()["a struct"], filled(0))
+    for (const id of [1, 2, 3]) {
+      assert.isUndefined(yield* update((rows) => close(id)(set(checked(rows), id, rowOf(id)))))
+    }
+    const reply = yield* update((rows) => {
+      assert.deepStrictEqual([Table.size(rows), [...Table.range(rows, "byTime")]], [3, []])
+      assert.isFrozen(get(rows, 1))
+      return checked(rows)
+    })
+    assert.isUndefined(reply)
   }))
