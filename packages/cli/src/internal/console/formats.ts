@@ -19,7 +19,7 @@ const realOf = (value: number): string => {
 }
 
 const literalOf = (value: number | bigint | Uint8Array): string => {
-  if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString("hex")}'`
+  if (value instanceof Uint8Array) return `x'${value.toHex()}'`
   return typeof value === "bigint" ? String(value) : realOf(value)
 }
 
@@ -82,7 +82,7 @@ const table = (): Printer => {
  * `{"blob":"…"}`. `effect-raft sql log` does the same.
  */
 const jsonOf = (value: Value): string => {
-  if (value instanceof Uint8Array) return `{"blob":"${Buffer.from(value).toString("base64")}"}`
+  if (value instanceof Uint8Array) return `{"blob":"${value.toBase64()}"}`
   if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? String(value) : `{"integer":"${value}"}`
   if (typeof value === "number") return Number.isFinite(value) ? realOf(value) : `{"real":"${value}"}`
   return escaped(JSON.stringify(value))

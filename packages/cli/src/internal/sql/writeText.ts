@@ -11,7 +11,7 @@ const limits = { sql: 300, value: 40, values: 10, statements: 10 }
 const literalOf = (value: Value): string => {
   if (typeof value === "string") return `'${shortened(value, limits.value).replaceAll("'", "''")}'`
   if (!(value instanceof Uint8Array)) return value === null ? "NULL" : String(value)
-  return `x'${shortened(Buffer.from(value.subarray(0, limits.value)).toString("hex"), limits.value)}'`
+  return `x'${shortened(value.subarray(0, limits.value).toHex(), limits.value)}'`
 }
 
 const printStatement = ({ params, sql }: Statement): string => {
@@ -50,7 +50,7 @@ export const print = ({ index, statements, time }: Write, matches: (statement: S
 }
 
 const jsonValueOf = (value: Value) => {
-  if (value instanceof Uint8Array) return { blob: Buffer.from(value).toString("base64") }
+  if (value instanceof Uint8Array) return { blob: value.toBase64() }
   if (typeof value === "bigint") return { integer: String(value) }
   return typeof value === "number" && !Number.isFinite(value) ? { real: String(value) } : value
 }

@@ -10,7 +10,6 @@ const program = `
     console.log(...await Effect.runPromise(Effect.all([inEmptyContext(enter), inEmptyContext(read), read])))
   })`
 
-// The second flag selects the implementation of Node 22.
 it.each(["--async-context-frame", "--no-async-context-frame"])(
   "the context is empty even if a request has loaded the module (%s)",
   (flag) => {

@@ -54,11 +54,9 @@ describe("the disk monitor", () => {
       })
   )
 
-  it.effect.each([
-    { system: "virtiofs", stats: { bavail: 10, bsize: 1024 * 1024, frsize: 4096 } },
-    { system: "a runtime without frsize", stats: { bavail: 10, bsize: 4096 } }
-  ])("counts free blocks in their own unit on $system", ({ stats }) =>
+  it.effect("counts free blocks in their own unit on virtiofs", () =>
     Effect.gen(function*() {
+      const stats = { bavail: 10, bsize: 1024 * 1024, frsize: 4096 }
       yield* patched(() => ({ statfs: (_: string, done: (error: null, stats: object) => void) => done(null, stats) }))
       assert.strictEqual(yield* (yield* DiskMonitor.FreeBytes)("data"), 40_960)
     }))

@@ -81,8 +81,7 @@ export class Candidates {
     if (hasChanged && candidate === this.refreshed) this.creating.add(name)
     if (hasChanged && version.commands?.[name]?.worker !== undefined) this.claims.set(tagOf(version, name), reply)
     const kind = kindOf(version, reply)
-    const earlier = this.earlier.get(name) ?? new EarlierPayloads()
-    this.earlier.set(name, earlier)
+    const earlier = this.earlier.getOrInsertComputed(name, () => new EarlierPayloads())
     if (hasChanged || kind !== "") earlier.add(kind, json)
   }
 
@@ -97,8 +96,7 @@ export class Candidates {
     const { json, name, writer } = sample
     const { isVaried, payloads, random } = this.options
     const schema = writer.version.payloads[name] ?? Schema.Never
-    const variants = this.variants.get(schema) ?? new PayloadVariants(schema, random)
-    this.variants.set(schema, variants)
+    const variants = this.variants.getOrInsertComputed(schema, () => new PayloadVariants(schema, random))
     if (writer.givenFor(name, payloads) !== undefined) {
       return trial === 0 ? json : variants.ofGiven(json, this.pool.source())
     }
