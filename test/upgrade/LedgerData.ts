@@ -1,9 +1,7 @@
 /** What a release makes of the mistaken `Ledger`. Tests load it with the last release without the seal. */
-import { RaftNode } from "@effect-raft/node"
 import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
-import { Effect, Layer, Logger } from "effect"
-import { MemoryNetwork } from "effect-raft"
-import { Ledger } from "./Ledger.ts"
+import { Effect, Logger } from "effect"
+import { Ledger } from "./raftNode/Ledger.ts"
 
 const calls = [
   ["Set", { name: "ann", amount: 10 }],
@@ -20,12 +18,3 @@ export const subject = {
 }
 
 export const record = () => Effect.runPromise(Effect.provide(StateMachineTest.record(subject), Logger.layer([])))
-
-export const write = (directory: string) => {
-  const transport = Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())
-  const node = RaftNode.layer([Ledger.layer], { directory, transport, exitOnFatal: false })
-  return Ledger.use((ledger) => Effect.forEach(calls, ([tag, payload]) => Effect.ignore(ledger[tag](payload)))).pipe(
-    Effect.provide(Layer.provide(node, Logger.layer([]))),
-    Effect.runPromise
-  )
-}

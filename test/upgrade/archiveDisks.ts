@@ -8,7 +8,7 @@ import { copyPrograms, pack, releases, releasesSince } from "../released/Release
 const inRaftNode = (...names: ReadonlyArray<string>) =>
   [...names, "nodeLayer.ts", "pastClock.ts", "printResult.ts", "runWriter.ts"].map((name) => `raftNode/${name}`)
 
-/** Each writer with the files that it imports or runs, and the first version on which it runs. */
+/** Each writer with the files that it imports or runs, and the first and the last version on which it runs. */
 const writers = [
   { since: "0.1.0", writer: "DiskWriter.ts", files: ["Notes.ts"] },
   { since: "0.3.0", writer: "WorkWriter.ts", files: ["StoredWork.ts"] },
@@ -19,15 +19,23 @@ const writers = [
   { since: "0.10.0", writer: "raftNode/MigrationWriter.ts", files: inRaftNode("StoredMigrations.ts") },
   { since: "0.10.0", writer: "raftNode/PodWriter.ts", files: inRaftNode("StoredPods.ts") },
   { since: "0.11.0", writer: "raftNode/MachineWriter.ts", files: inRaftNode("StoredMachine.ts") },
-  { since: "0.12.0", writer: "raftNode/SavingsWriter.ts", files: inRaftNode("StoredSavings.ts", "Savings.ts") }
+  { since: "0.12.0", writer: "raftNode/SavingsWriter.ts", files: inRaftNode("StoredSavings.ts", "Savings.ts") },
+  { since: "0.13.0", writer: "raftNode/OutboxWriter.ts", files: inRaftNode("StoredOutbox.ts") },
+  {
+    since: "0.13.0",
+    last: "0.13.0",
+    writer: "raftNode/LedgerWriter.ts",
+    files: inRaftNode("StoredLedger.ts", "Ledger.ts")
+  }
 ]
 
 const release = releases.find((each) => each === process.argv[2])
 if (release === undefined) throw new Error(`Name one of the releases: ${releases.join(", ")}`)
 const target = mkdtempSync(join(tmpdir(), "disks-"))
 
-for (const { files, since, writer } of writers) {
+for (const { files, last, since, writer } of writers) {
   if (!releasesSince(since).includes(release)) continue
+  if (last !== undefined && releasesSince(last).indexOf(release) > 0) continue
   const programs = copyPrograms(release, [writer, ...files].map((name) => join(import.meta.dirname, name)))
   execFileSync(process.execPath, [join(programs, basename(writer)), target], { stdio: "inherit" })
 }
