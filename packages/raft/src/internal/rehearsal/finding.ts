@@ -95,7 +95,7 @@ export interface Migrated {
 
 export type Fact = Flaw | Omission | Compared | Migrated | NewSteps
 
-export type Finding = Fact & {
+export type Finding<F = Fact> = F & {
   /** The number of calls or rows. Default: 1. */
   readonly count?: number
   /** Runs only for the first finding of a fact, and before the next entry is applied. */
