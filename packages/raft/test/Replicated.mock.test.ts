@@ -34,11 +34,12 @@ it.effect("a watch emits the mocked result, and the change feed emits nothing", 
 it.effect("an outbox delivers a mocked item under a mocked lock", () =>
   Effect.gen(function*() {
     const delivered = yield* Deferred.make<number>()
-    yield* Effect.forkChild(Outbox.run("totals", {
+    yield* Effect.forkChild(Layer.launch(Outbox.make({
+      name: "totals",
       next: Replicated.watch(Counter, "Total"),
-      work: (total) => Deferred.succeed(delivered, total),
+      execute: (total) => Deferred.succeed(delivered, total),
       done: () => Effect.void
-    }))
+    })))
     assert.strictEqual(yield* Deferred.await(delivered), 7)
   }).pipe(Effect.provide([counter, locks])))
 

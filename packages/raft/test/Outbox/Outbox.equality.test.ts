@@ -1,7 +1,7 @@
 /** Tests that `skipsOutdated` respects the equality of an item, because `next` may not emit an equal item again. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Equal, Hash, Logger, Schema, Stream } from "effect"
+import { Effect, Equal, Hash, Layer, Logger, Schema, Stream } from "effect"
 import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
 
 class Mail extends Schema.Class<Mail>("Mail")({ id: Schema.Int, note: Schema.String }) {
@@ -44,18 +44,14 @@ it.effect.each(
         const mails = yield* Mails
         let attempts = 0
         yield* mails.Put({ note: "" })
-        yield* Effect.forkChild(
-          Outbox.run(
-            "mails",
-            {
-              next,
-              work: () =>
-                attempts++ > 0 ? Effect.void : Effect.andThen(mails.Put({ note: "503" }), Effect.die("bounced")),
-              done: () => mails.Done({})
-            },
-            { skipsOutdated: true }
-          )
-        )
+        yield* Effect.forkChild(Layer.launch(Outbox.make({
+          name: "mails",
+          next,
+          execute: () =>
+            attempts++ > 0 ? Effect.void : Effect.andThen(mails.Put({ note: "503" }), Effect.die("bounced")),
+          done: () => mails.Done({}),
+          skipsOutdated: true
+        })))
         yield* Effect.sleep("10 seconds")
         assert.deepStrictEqual([attempts, yield* mails.Next()], [2, null])
       }))).pipe(Effect.provide(Logger.layer([])))

@@ -1,7 +1,7 @@
 /** Tests an outbox's equal items, retry schedule and dead letters. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Cause, Clock, Effect, Queue, Schedule, Schema, Stream } from "effect"
+import { Cause, Clock, Effect, Layer, Queue, Schedule, Schema, Stream } from "effect"
 import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
 
 class Mails extends Replicated.Service<Mails>()("app/Mails", {
@@ -31,15 +31,15 @@ const run = Effect.fnUntraced(
         yield* mails.Add({ items })
         yield* Locks.withLock(Effect.void, "warm-up")
         const start = yield* Clock.currentTimeMillis
-        const work = Effect.fnUntraced(function*(item: string) {
+        const execute = Effect.fnUntraced(function*(item: string) {
           attempts.push(`${item} ${Math.round(((yield* Clock.currentTimeMillis) - start) / 1000)}`)
           if (item === "bad") return yield* Effect.fail("bounced")
           if (item === "broken") {
             return yield* Effect.die("crashed")
           }
         })
-        const parts = { next: Replicated.watch(Mails, "Next"), work, done: () => mails.Sent() }
-        yield* Effect.timeoutOption(Outbox.run("mails", parts, options), seconds * 1000)
+        const parts = { name: "mails", next: Replicated.watch(Mails, "Next"), execute, done: () => mails.Sent() }
+        yield* Effect.timeoutOption(Layer.launch(Outbox.make({ ...parts, ...options })), seconds * 1000)
       })), { config: { electionTimeout: 2000, heartbeatInterval: 500 } })
     return attempts
   }
@@ -57,9 +57,9 @@ it.effect("items that next takes from a queue together are all processed", () =>
       const queue = yield* Queue.unbounded<string>()
       yield* Queue.offerAll(queue, ["a", "b", "c"])
       const sent: Array<string> = []
-      const work = (item: string) => Effect.sync(() => sent.push(item))
-      const outbox = Outbox.run("mails", { next: Stream.fromQueue(queue), work, done: () => Effect.void })
-      yield* Effect.timeoutOption(outbox, "10 seconds")
+      const execute = (item: string) => Effect.sync(() => sent.push(item))
+      const outbox = Outbox.make({ name: "mails", next: Stream.fromQueue(queue), execute, done: () => Effect.void })
+      yield* Effect.timeoutOption(Layer.launch(outbox), "10 seconds")
       assert.deepStrictEqual(sent, ["a", "b", "c"])
     }))))
 
@@ -125,7 +125,7 @@ it.effect.each([
 
 it.effect("an invalid option is a defect", () =>
   Effect.map(
-    Effect.catchDefect(run([], 10, { lease: 0 }), Effect.succeed),
+    Effect.catchDefect(run([], 10, { timeout: 0 }), Effect.succeed),
     (defect) => assert.instanceOf(defect, RangeError)
   ))
 
@@ -135,8 +135,8 @@ it.effect("without deadLetter, a schedule that throws drops no item that next to
       const queue = yield* Queue.unbounded<string>()
       yield* Queue.offerAll(queue, ["a", "b"])
       const attempts: Array<string> = []
-      const work = (item: string) => attempts.push(item) < 3 ? Effect.fail("bounced") : Effect.void
-      const parts = { next: Stream.fromQueue(queue), work, done: () => Effect.void }
-      yield* Effect.timeoutOption(Outbox.run("mails", parts, { retry: throwing }), "10 seconds")
+      const execute = (item: string) => attempts.push(item) < 3 ? Effect.fail("bounced") : Effect.void
+      const parts = { name: "mails", next: Stream.fromQueue(queue), execute, done: () => Effect.void }
+      yield* Effect.timeoutOption(Layer.launch(Outbox.make({ ...parts, retry: throwing })), "10 seconds")
       assert.deepStrictEqual(attempts, ["a", "a", "a", "b"])
     }))))

@@ -1,7 +1,7 @@
 /** Tests `skipsOutdated` behind stream operators that hide the result that follows a skipped item. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger, Queue, Schedule, Schema, Stream } from "effect"
+import { Effect, Layer, Logger, Queue, Schedule, Schema, Stream } from "effect"
 import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
 
 const Mail = Schema.Struct({ id: Schema.Int, failures: Schema.Int })
@@ -31,7 +31,7 @@ class Mails extends Replicated.Service<Mails>()("test/Mails", {
 
 const layer = (options: Raft.Options) => Replicated.node([Mails.layer, Locks.layer], options)
 
-type Next = Outbox.Parts<Mail, unknown, Mails>["next"]
+type Next = Stream.Stream<Mail | null, unknown, Mails>
 
 /** Runs an outbox of the mails 1 and 2 for a minute. Returns the ID of each attempt, and the IDs that remain. */
 const run = Effect.fnUntraced(function*(
@@ -45,16 +45,15 @@ const run = Effect.fnUntraced(function*(
     cluster.leader.run(Effect.gen(function*() {
       const mails = yield* Mails
       yield* Effect.forEach([1, 2], (id) => mails.Add({ id }))
-      const outbox = Outbox.run(
-        "mails",
-        {
-          next,
-          work: (mail) => Effect.andThen(Effect.sync(() => attempts.push(mail.id)), work(mail)),
-          done: ({ id }) => mails.Remove({ id })
-        },
-        { skipsOutdated: true, ...options }
-      )
-      yield* Effect.timeoutOption(outbox, "1 minute")
+      const outbox = Outbox.make({
+        name: "mails",
+        next,
+        execute: (mail) => Effect.andThen(Effect.sync(() => attempts.push(mail.id)), work(mail)),
+        done: ({ id }) => mails.Remove({ id }),
+        skipsOutdated: true,
+        ...options
+      })
+      yield* Effect.timeoutOption(Layer.launch(outbox), "1 minute")
       head = (yield* mails.Next())?.id
     })), { config: { electionTimeout: 2000, heartbeatInterval: 500 } })
   return { attempts, head }

@@ -1,7 +1,7 @@
 /** Tests an outbox whose `next` is not a plain watch, and items that `done` does not remove. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Exit, Layer, Logger, Schedule, Schema, Scope, Stream } from "effect"
+import { Context, Effect, Exit, Latch, Layer, Logger, Schedule, Schema, Scope, Stream } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Outbox, type Raft, RaftError, Replicated } from "effect-raft"
 
 class Mails extends Replicated.Service<Mails>()("app/Mails", {
@@ -36,16 +36,21 @@ const remove = (item: string) => Mails.use(({ Sent }) => Sent({ item: item.repla
 const run = Effect.fnUntraced(
   function*(
     items: ReadonlyArray<string>,
-    parts: Partial<Outbox.Parts<string, unknown, Mails>>,
+    parts: {
+      readonly next?: Stream.Stream<string | null, unknown, Mails>
+      readonly work?: (item: string) => Effect.Effect<unknown, unknown, Mails>
+      readonly done?: (item: string) => Effect.Effect<unknown, unknown, Mails>
+    },
     options?: Outbox.Options<string, unknown>
   ) {
     const attempts: Array<string> = []
-    const work = (item: string, token: number) =>
+    const execute = (item: string) =>
       Effect.suspend(() => {
         // Sleep once there are too many, so that a loop without a delay ends.
-        return attempts.push(item) > 100 ? Effect.never : parts.work?.(item, token) ?? Effect.void
+        return attempts.push(item) > 100 ? Effect.never : parts.work?.(item) ?? Effect.void
       })
-    const outbox = Outbox.run("mails", { next: watch, done: remove, ...parts, work }, options)
+    const { done = remove, next = watch } = parts
+    const outbox = Layer.launch(Outbox.make({ name: "mails", next, execute, done, ...options }))
     const program = Effect.andThen(Mails.use(({ Add }) => Add({ items })), Effect.timeoutOption(outbox, "30 seconds"))
     yield* TestCluster.scenario(layer, (cluster) => cluster.leader.run(program), {
       config: { electionTimeout: 2000, heartbeatInterval: 500 }
@@ -216,14 +221,18 @@ it.live.each(["next", "work", "done"])(
       const mails = Context.get(yield* Layer.buildWithScope(node(), scope), Mails)
       yield* mails.Add({ items: ["a"] })
       const callIn = (name: string) => name === step ? remove("a") : Effect.void
-      const work = () => Effect.andThen(Scope.close(scope, Exit.void), callIn("work"))
-      const outbox = Outbox.run("mails", { next: watch, work, done: () => callIn("done") })
-      const error = yield* outbox.pipe(
-        Effect.provideService(Mails, mails),
+      const started = Latch.makeUnsafe()
+      const execute = () => Effect.all([started.open, Scope.close(scope, Exit.void), callIn("work")])
+      const outbox = Outbox.make({ name: "mails", next: watch, execute, done: () => callIn("done") })
+      // The lock is on another node, and becomes free only if the outbox ends.
+      const lock = yield* Layer.build(outbox).pipe(
+        Effect.andThen(started.await),
+        Effect.andThen(Locks.withLock("mails", () => Effect.succeed("free"))),
         Effect.timeout("10 seconds"),
-        Effect.flip,
+        Effect.scoped,
+        Effect.provideService(Mails, mails),
         Effect.provide(node())
       )
-      assert.strictEqual(error._tag, "Fatal")
+      assert.strictEqual(lock, "free")
     }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
 )

@@ -5,7 +5,7 @@ import { Cause, Context, Effect, Fiber, Layer, Schedule, Schema, Stream } from "
 import * as Locks from "effect-raft/Locks"
 import * as Outbox from "effect-raft/Outbox"
 import type * as Raft from "effect-raft/Raft"
-import { type Fatal, Unknown } from "effect-raft/RaftError"
+import { Unknown } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { settle } from "../../../../test/fixtures/VirtualTime.ts"
@@ -36,9 +36,10 @@ it.effect("each item is processed by one process, in order, despite failed attem
     const process = Effect.fnUntraced(function*(id: string) {
       const services = yield* start(id, (options) => Replicated.node([Orders.layer, Locks.layer], options))
       const { MailSent } = Context.get(services, Orders)
-      const sending = Outbox.run("mails", {
+      const sending = Outbox.make({
+        name: "mails",
         next: Replicated.watch(Orders, "NextMail"),
-        work: (order) => {
+        execute: (order) => {
           if (order === 2 && failures++ === 0) return Effect.fail("the mail server is busy")
           if (order === 3 && failures++ === 1) return Effect.die(new Error("unexpected defect"))
           return Effect.sync(() => sent.push([id, order]))
@@ -50,7 +51,7 @@ it.effect("each item is processed by one process, in order, despite failed attem
             Effect.suspend(() => losses++ === 0 ? Effect.fail(new Unknown({ position: undefined })) : Effect.void)
           )
       })
-      return { services, fiber: yield* Effect.forkChild(Effect.provideContext(sending, services)) }
+      return { services, fiber: yield* Effect.forkChild(Effect.provideContext(Layer.launch(sending), services)) }
     })
     const processes = new Map<string, Effect.Success<ReturnType<typeof process>>>()
     for (const id of TypedCluster.ids) processes.set(id, yield* process(id))
@@ -73,32 +74,31 @@ it.effect("each item is processed by one process, in order, despite failed attem
     yield* settle(Fiber.interruptAll([...processes.values()].map(({ fiber }) => fiber)))
   }))
 
-it.effect("an outbox fails with `Fatal` when its node stops, and stores no dead letter", () =>
+it.effect("an outbox stores no dead letter when its node stops", () =>
   Effect.gen(function*() {
     const { start, stop } = yield* TypedCluster.make()
     const [services = assert.fail()] = yield* Effect.forEach(
       TypedCluster.ids,
       (id) => start(id, (options) => Replicated.node([Orders.layer, Locks.layer], options))
     )
-    let letters = 0
-    const work = () => Effect.andThen(stop("n1"), Orders.use(({ Place }) => Place()))
-    const outbox = Outbox.run(
-      "mails",
-      { next: Stream.make(1), work, done: () => Effect.void },
-      { retry: Schedule.recurs(0), deadLetter: () => Effect.sync(() => letters++) }
-    )
-    const { _tag } = yield* settle(Effect.flip(Effect.provideContext(outbox, services)))
-    assert.deepStrictEqual([_tag, letters], ["Fatal", 0])
+    const counts = { attempts: 0, letters: 0 }
+    const outbox = Outbox.make({
+      name: "mails",
+      next: Stream.make(1),
+      execute: () => (counts.attempts++, Effect.andThen(stop("n1"), Orders.use(({ Place }) => Place()))),
+      done: () => Effect.void,
+      retry: Schedule.recurs(0),
+      deadLetter: () => Effect.sync(() => counts.letters++)
+    })
+    yield* settle(Effect.timeoutOption(Effect.provideContext(Layer.launch(outbox), services), "10 seconds"))
+    assert.deepStrictEqual(counts, { attempts: 1, letters: 0 })
   }))
 
-it("infers separate services for `next`, `work` and `done`", () => {
+it("infers separate services for `next`, `execute` and `done`", () => {
   class Mailer extends Context.Service<Mailer, { readonly send: Effect.Effect<void> }>()("app/Mailer") {}
   const [next, send] = [Replicated.watch(Orders, "NextMail"), Mailer.use((mailer) => mailer.send)]
   const done = (order: number) => Orders.use((orders) => orders.MailSent({ order }))
   type Services = Orders | Mailer | Locks.Locks
-  expectTypeOf(Outbox.run("mails", { next, work: () => send, done })).toEqualTypeOf<
-    Effect.Effect<never, Fatal, Services>
-  >()
   expectTypeOf(Outbox.make({ name: "mails", next, execute: () => send, done })).toEqualTypeOf<
     Layer.Layer<never, never, Services>
   >()

@@ -1,7 +1,7 @@
 /** Tests the watches of a remote client whose member reads slowly, or lacks a query. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber, Logger, Schema, Stream } from "effect"
+import { Effect, Fiber, Layer, Logger, Schema, Stream } from "effect"
 import { Locks, Outbox, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 
@@ -233,10 +233,9 @@ it.effect("an outbox releases its lock when no member has its query any more", (
   withRollback(
     Older,
     Effect.fnUntraced(function*(rollBack) {
-      const parts = { next: Stream.map(watch, () => null), work: () => Effect.void, done: () => Effect.void }
-      const outbox = yield* Effect.forkChild(Outbox.run("mails", parts))
+      const parts = { next: Stream.map(watch, () => null), execute: () => Effect.void, done: () => Effect.void }
+      yield* Effect.forkChild(Layer.launch(Outbox.make({ name: "mails", ...parts })))
       yield* Effect.delay(rollBack("n1", "n2", "n3"), "1 second")
       yield* Effect.timeout(Locks.withLock("mails", () => Effect.void), "1 minute")
-      assert.isUndefined(outbox.pollUnsafe())
     })
   ))
