@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Console, Effect } from "effect"
 import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { busyMachine } from "../fixtures/busyMachine.ts"
+import { busyMachineEnv } from "../fixtures/busyMachine.ts"
 import { author } from "../fixtures/git.ts"
 import { projectFileOf, withFreePorts } from "../guide/snippets.ts"
 import * as Terminal from "../guide/Terminal.ts"
@@ -16,9 +16,7 @@ const variables = {
   // `npx` must find each program in the installation.
   npm_config_offline: "true",
   LOG_FORMAT: "json",
-  RAFT_ELECTION_TIMEOUT: `${busyMachine.electionTimeout} ms`,
-  RAFT_MAX_DISK_STALL: `${busyMachine.maxDiskStall} ms`,
-  RAFT_REQUEST_TIMEOUT: `${busyMachine.requestTimeout} ms`
+  ...busyMachineEnv
 }
 
 /** The shared installation has already built the tarballs, and installed them with the other packages. */

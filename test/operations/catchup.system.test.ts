@@ -1,14 +1,14 @@
 /** Tests that a lagging node catches up from a snapshot, with real processes. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { busyMachine } from "../fixtures/busyMachine.ts"
+import { exportBusyMachine } from "../fixtures/busyMachine.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 
 /** Each write has its own key, because concurrent writes may commit in any order. */
 const writes = Array.from({ length: 1500 }, (_, index) => [`key-${index}`, `${index}`] as const)
 
 /** Keeps fewer entries than the default, so that the log is compacted early. Only the first leader compacts it. */
-const launch = { shell: `export RAFT_ENTRIES_KEPT=300 RAFT_ELECTION_TIMEOUT="${busyMachine.electionTimeout} ms"` }
+const launch = { shell: `${exportBusyMachine} RAFT_ENTRIES_KEPT=300` }
 
 const Listed = Schema.fromJsonString(Schema.Struct({ entries: Schema.Record(Schema.String, Schema.String) }))
 
