@@ -4,7 +4,7 @@ import { sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { defineConfig } from "vitest/config"
 import { embeddedWorkers, workerLocators } from "./scripts/packaging/bundlePackage.ts"
-import { isolatedFiles, type Tier, tiers, tierThatRuns } from "./scripts/runners/tiers.ts"
+import { isIsolated, type Tier, tiers, tierThatRuns } from "./scripts/runners/tiers.ts"
 import { isComplete } from "./test/fixtures/completeRun.ts"
 
 const tier = process.env["TEST_TIER"]
@@ -22,6 +22,8 @@ const files = globSync(["{packages,examples}/*/test/**/*.test.ts", "{scripts,tes
   exclude: ["**/node_modules"]
 }).map((file) => file.replaceAll(sep, "/"))
 
+const isolatedFiles = files.filter(isIsolated)
+
 const filesOf = (name: Tier): Array<string> =>
   files.filter((file) => tierThatRuns(file, isComplete) === name && !isolatedFiles.includes(file))
 
@@ -36,7 +38,7 @@ export default defineConfig({
   test: {
     projects: [
       ...tiers.map((name) => ({ name, include: filesOf(name) })),
-      { name: "system-isolated", include: [...isolatedFiles], isolate: true }
+      { name: "system-isolated", include: isolatedFiles, isolate: true }
     ].map((test) => ({ extends: true, test })),
     globalSetup: ["test/fixtures/runFolder.ts"],
     setupFiles: ["test/fixtures/seedMathRandom.ts"],

@@ -1,4 +1,5 @@
 /** The test tiers. A file's suffix selects its tier, as in `walk.search.test.ts`; a file without one is in `unit`. */
+import { readFileSync } from "node:fs"
 import type { Mode } from "./runCommand.ts"
 
 /**
@@ -30,14 +31,12 @@ export const tierThatRuns = (file: string, isComplete: boolean): Tier =>
   !isComplete && sampledSearches.includes(file) ? "unit" : tierOf(file)
 
 /**
- * The files that step through code in V8's debugger. Each gets a new process, because stepping can be a hundred times
- * as slow in a worker that has already run many other files.
+ * Whether a system test steps through code in V8's debugger, as `killsAtEachStatement` does. Such a file gets a new
+ * process, because stepping can be a hundred times as slow in a worker that has already run many other files.
  */
-export const isolatedFiles: ReadonlyArray<string> = [
-  "examples/audit/test/audit.system.test.ts",
-  "examples/store/test/store.system.test.ts",
-  "packages/testing/test/PartTest.positions.system.test.ts"
-]
+export const isIsolated = (file: string): boolean =>
+  tierOf(file) === "system" &&
+  readFileSync(new URL(`../../${file}`, import.meta.url), "utf8").includes("killsAtEachStatement")
 
 /** The Vitest argument that selects a tier, including its project of isolated files. */
 export const projectsOf = (tier: Tier): string => `--project=${tier}*`
