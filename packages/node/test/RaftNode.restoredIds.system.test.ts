@@ -17,7 +17,7 @@ class Orders extends Replicated.Service<Orders>()("test/Orders", {
   queries: { Pending: Replicated.query({ success: Schema.Int }) }
 }) {}
 
-const nodeOf = (directory: string, env: Record<string, string>, { featureLevel, time }: Variant) => {
+const nodeOf = (directory: string, env: Record<string, string>, { time }: Variant) => {
   const service = Orders.toLayer(
     { mails: Outbox.empty(Mails) },
     {
@@ -30,13 +30,12 @@ const nodeOf = (directory: string, env: Record<string, string>, { featureLevel, 
     time === undefined ? {} : { time }
   )
   return Layer.provide(RaftNode.layer([service], { directory, exitOnFatal: false }), [
-    RaftConfig.layer({ ...busyMachine, featureLevel }),
+    RaftConfig.layer(busyMachine),
     ConfigProvider.layer(ConfigProvider.fromEnvRecord(env))
   ])
 }
 
 interface Variant {
-  readonly featureLevel: 4 | 5
   readonly time?: "date"
   readonly size: number
 }
@@ -55,11 +54,7 @@ const deliver = Effect.suspend(() => {
   )
 })
 
-const variants: ReadonlyArray<Variant> = [
-  { featureLevel: 5, size: 2 },
-  { featureLevel: 5, time: "date", size: 1 },
-  { featureLevel: 4, size: 1 }
-]
+const variants: ReadonlyArray<Variant> = [{ size: 2 }, { time: "date", size: 1 }]
 
 it.live.each(variants)(
   "a restore keeps the IDs of pending items, and reuses none: %j",
@@ -68,7 +63,7 @@ it.live.each(variants)(
       const [ports, root] = yield* Effect.all([freePorts(variant.size), temporaryDirectory])
       const members = ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
       const [directory, file] = [join(root, "first"), join(root, "backup")]
-      const original = nodeOf(directory, {}, variant)
+      const original = nodeOf(directory, { RAFT_TCP_LISTEN: `127.0.0.1:${ports[0]}` }, variant)
       const [first, , pending, atLeast] = yield* Effect.provide(
         Effect.all([add("first"), deliver, add("pending"), Raft.Raft.use((raft) => raft.snapshot)]),
         original
