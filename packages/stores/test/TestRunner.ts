@@ -1,8 +1,9 @@
 /** A single Effect Cluster runner in virtual time, with its stores on an in-memory node. */
 import { RunningClock } from "@effect-raft/testing"
 import { Effect, Layer } from "effect"
-import { MemoryNetwork, MemoryStorage, Operator, RaftConfig, Replicated } from "effect-raft"
+import { MemoryNetwork, MemoryStorage, Operator, Replicated } from "effect-raft"
 import { ClusterWorkflowEngine, RunnerHealth, Runners, Sharding, ShardingConfig } from "effect/cluster"
+import * as OldLevels from "../../../test/fixtures/OldLevels.ts"
 import * as Stores from "../src/index.ts"
 
 const members = [{ id: "n1", address: "n1" }]
@@ -26,7 +27,7 @@ export const layer = (options: Stores.Options = {}) =>
 
 /** The same runner at feature level 4, until `finalize`. */
 export const layerUnfinalized = (options: Stores.Options = {}) =>
-  Layer.provide(layer(options), Layer.orDie(RaftConfig.layer({ featureLevel: 4 })))
+  Layer.provide(layer(options), Layer.orDie(OldLevels.config({ featureLevel: 4 })))
 
 export const finalize = Effect.flatMap(Operator.connect({ members }), (operator) => operator.node("n1").finalize).pipe(
   Effect.scoped,

@@ -23,17 +23,14 @@ it.effect("two members with different results do not tie", () =>
     assert.isEmpty(logged(/no majority/))
   })))
 
-it.effect.each([1, 2])(
-  "a member and a witness write while the other version is down, at level %i",
-  (featureLevel) =>
-    inVirtualTime(Effect.gen(function*() {
-      const { node } = yield* makeCluster({ n1: 17, n2: 15, w: 15 }, { featureLevel })
-      yield* node("n2").stop
-      yield* node("n1").sql.unsafe(insert)
-      yield* Effect.timeout(node("n1").sql.unsafe(insert), 100)
-      assert.deepStrictEqual(yield* node("n1").sql.unsafe(values).values, [[17], [17]])
-    }))
-)
+it.effect("a member and a witness write while the other version is down", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { node } = yield* makeCluster({ n1: 17, n2: 15, w: 15 })
+    yield* node("n2").stop
+    yield* node("n1").sql.unsafe(insert)
+    yield* Effect.timeout(node("n1").sql.unsafe(insert), 100)
+    assert.deepStrictEqual(yield* node("n1").sql.unsafe(values).values, [[17], [17]])
+  })))
 
 it.effect("members that have missed a write cannot outvote the member that acknowledged it", () =>
   inVirtualTime(Effect.gen(function*() {
@@ -120,18 +117,20 @@ it.effect.each([
   })))
 
 /** Stops the members after an acknowledged write, and gives those in `behind` a file without it. */
-const loseLastWrite = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, behind: ReadonlyArray<string>) {
-  const cluster = yield* makeCluster(Object.fromEntries(ids.map((id) => [id, 15])))
-  const { files, node, start } = cluster
-  const full = ids.filter((id) => id !== "w")
-  const stopAll = Effect.delay(Effect.forEach(full, (id) => Effect.suspend(() => node(id).stop)), 1000)
-  yield* stopAll
-  const before = new Map(files)
-  for (const id of full) yield* start(id, 15)
-  yield* Effect.andThen(node("n1").sql.unsafe(insert), stopAll)
-  for (const id of behind) files.set(id, before.get(id)!)
-  return cluster
-})
+const loseLastWrite = Effect.fnUntraced(
+  function*(ids: ReadonlyArray<string>, behind: ReadonlyArray<string>, delay = 0) {
+    const cluster = yield* makeCluster(Object.fromEntries(ids.map((id) => [id, 15])), { delay })
+    const { files, node, start } = cluster
+    const full = ids.filter((id) => id !== "w")
+    const stopAll = Effect.delay(Effect.forEach(full, (id) => Effect.suspend(() => node(id).stop)), 1000)
+    yield* stopAll
+    const before = new Map(files)
+    for (const id of full) yield* start(id, 15)
+    yield* Effect.andThen(node("n1").sql.unsafe(insert), stopAll)
+    for (const id of behind) files.set(id, before.get(id)!)
+    return cluster
+  }
+)
 
 it.effect.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"] }])(
   "a write that every file lacks waits for the version that acknowledged it: %j",
@@ -179,7 +178,8 @@ it.effect("an upgraded member without a file copies a database, although others 
 
 it.effect("a member that has recomputed a write does not make its result the cluster's", () =>
   inVirtualTime(Effect.gen(function*() {
-    const { everywhere, logged, node, start } = yield* loseLastWrite(["n1", "n2", "w"], ["n2"])
+    // The network's delay keeps n2 from copying the database of n1 before n1 stops.
+    const { everywhere, logged, node, start } = yield* loseLastWrite(["n1", "n2", "w"], ["n2"], 10)
     yield* start("n1", 15)
     const { sql } = yield* start("n2", 17)
     const stale = Effect.provideService(sql.unsafe(values), Consistency, { consistency: "stale" })

@@ -1,7 +1,7 @@
 /** In-memory members that run made-up SQLite versions, and keep their databases across restarts. */
 import { RunningClock } from "@effect-raft/testing"
 import { Context, Effect, Exit, Layer, Logger, Scope } from "effect"
-import { Locks, MemoryNetwork, MemoryStorage, Part, Raft, RaftConfig, Replicated } from "effect-raft"
+import { Locks, MemoryNetwork, MemoryStorage, Part, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { vi } from "vitest"
@@ -19,7 +19,7 @@ interface Member {
 
 /** An ID that starts with `w` is a witness. On a member of version `n`, the SQL function `digits()` returns `n`. */
 export const makeCluster = Effect.fnUntraced(
-  function*(versions: Record<string, number>, { featureLevel = 2, isShared = false, delay = 0 } = {}) {
+  function*(versions: Record<string, number>, { isShared = false, delay = 0 } = {}) {
     const members = Object.keys(versions).map((id) => ({ id, address: id, isWitness: id.startsWith("w") }))
     const [network, outer] = [MemoryNetwork.make({ delay: [delay, delay] }), yield* Effect.scope]
     const disks: Record<string, ReturnType<typeof MemoryStorage.makeDisk>> = {}
@@ -50,7 +50,6 @@ export const makeCluster = Effect.fnUntraced(
       const node = Layer.provide(layer, [
         MemoryStorage.layerDisk(disks[id] ??= MemoryStorage.makeDisk()),
         Layer.succeed(Transport, network),
-        RaftConfig.layer({ featureLevel }),
         Logger.layer([Logger.make(({ message }) => void logs.push(`${id}: ${message}`))])
       ])
       const services = yield* Layer.buildWithScope(Layer.fresh(node), scope)
