@@ -57,8 +57,8 @@ export const erasure: ReadonlyArray<Row> = [
   {
     name: "erase-ignores-a-lagging-member",
     file: "cli/erasure.ts",
-    find: "yield* checkAll(ids, (id) => untilApplied(cluster, id, index))",
-    replace: "",
+    find: "untilApplied(cluster, id, index))",
+    replace: "untilApplied(cluster, id, 0))",
     removes: "waits for every member before an erasure changes anything",
     test: cli
   },
@@ -73,8 +73,8 @@ export const erasure: ReadonlyArray<Row> = [
   {
     name: "erase-lists-only-earlier-copies",
     file: "cli/erasure.ts",
-    find: "return { ...member, remaining }",
-    replace: "return member",
+    find: "({ ...member, remaining })",
+    replace: "member",
     removes: "lists the files that were set aside during an erasure",
     test: cli
   },
@@ -89,8 +89,8 @@ export const erasure: ReadonlyArray<Row> = [
   {
     name: "dry-run-erases",
     file: "cli/erase.ts",
-    find: "dryRun ? plan :",
-    replace: "false ? plan :",
+    find: "const done = dryRun",
+    replace: "const done = false",
     removes: "changes nothing in the dry run of an erasure",
     test: cli
   },
@@ -109,6 +109,14 @@ export const erasure: ReadonlyArray<Row> = [
     replace: "",
     removes: "erases the stored results of remote writes",
     test: "packages/sql/test/internal/sqlite/connection/commitTable.test.ts"
+  },
+  {
+    name: "operator-writes-to-an-unfinalized-cluster",
+    file: "sql/operatorClient.ts",
+    find: "let needsCheck = mayWrite",
+    replace: "let needsCheck = false",
+    removes: "logs no SQL command that the release of a rollback cannot replay",
+    test: "test/operations/erasure/erasure.compat.test.ts"
   },
   {
     name: "purge-accepts-an-uncompacted-log",

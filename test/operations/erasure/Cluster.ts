@@ -45,41 +45,42 @@ export const launch = Effect.fnUntraced(function*(program: string, settings: Set
 })
 
 /** Starts three members that have both markers in their logs, their snapshots and their archives. */
-export const make = Effect.fnUntraced(function*(storage: Settings["storage"], programs: Record<string, string> = {}) {
-  const root = yield* temporaryDirectory
-  const members = (yield* freePorts(3)).map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
-  const nodes = new Map<string, Effect.Success<ReturnType<typeof launch>>>()
-  const start = (id: string) =>
-    launch(programs[id] ?? programOf("erasure"), {
-      id,
-      cluster: "raft",
-      members,
-      directory: join(root, id),
-      storage,
-      // An older member can join only below the newest level.
-      config: Object.keys(programs).length === 0 ? busyMachine : { ...busyMachine, featureLevel: 4 }
-    }).pipe(Effect.map((started) => void nodes.set(id, started)))
-  const node = (id: string) => nodes.get(id) ?? assert.fail(id)
-  const cli = (...args: ReadonlyArray<string>) =>
-    run(...args, "--nodes", members.map(({ address, id }) => `${id}=${address}`).join())
-  const succeed = (...args: ReadonlyArray<string>) =>
-    Effect.map(cli(...args), ({ code, err, out }) => (assert.strictEqual(code, 0, err), out))
-  /** Another process searches, as the guide does. */
-  const filesWith = (marker: string): ReadonlyArray<string> => {
-    const { error, stdout } = spawnSync("grep", ["-rlF", marker, "."], { cwd: root, encoding: "utf8" })
-    assert.isUndefined(error)
-    return stdout.split("\n").filter((line) => line !== "").sort()
+export const make = Effect.fnUntraced(
+  function*(storage: Settings["storage"], programs: Record<string, string> = {}, config: Settings["config"] = {}) {
+    const root = yield* temporaryDirectory
+    const members = (yield* freePorts(3)).map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
+    const nodes = new Map<string, Effect.Success<ReturnType<typeof launch>>>()
+    const start = (id: string) =>
+      launch(programs[id] ?? programOf("erasure"), {
+        id,
+        cluster: "raft",
+        members,
+        directory: join(root, id),
+        storage,
+        config: { ...busyMachine, ...config }
+      }).pipe(Effect.map((started) => void nodes.set(id, started)))
+    const node = (id: string) => nodes.get(id) ?? assert.fail(id)
+    const cli = (...args: ReadonlyArray<string>) =>
+      run(...args, "--nodes", members.map(({ address, id }) => `${id}=${address}`).join())
+    const succeed = (...args: ReadonlyArray<string>) =>
+      Effect.map(cli(...args), ({ code, err, out }) => (assert.strictEqual(code, 0, err), out))
+    /** Another process searches, as the guide does. */
+    const filesWith = (marker: string): ReadonlyArray<string> => {
+      const { error, stdout } = spawnSync("grep", ["-rlF", marker, "."], { cwd: root, encoding: "utf8" })
+      assert.isUndefined(error)
+      return stdout.split("\n").filter((line) => line !== "").sort()
+    }
+
+    yield* Effect.forEach(ids, start, { concurrency: "unbounded" })
+    const { send } = node("n1")
+    yield* send({ sql: "CREATE TABLE users (id INTEGER PRIMARY KEY, email TEXT UNIQUE)" })
+    yield* send({ sql: `INSERT INTO users VALUES (1, '${markers.sql}'), (2, 'kept@example.com')` })
+    yield* send({ save: 1, email: markers.typed })
+    for (const id of ids) yield* succeed("snapshot", id)
+    yield* send({ save: 2, email: "kept@example.com" })
+
+    const deleteMarkers = Effect.forEach(deletion, (request) => node("n1").send(request))
+    const archived = () => filesWith(markers.typed).filter((file) => /\.(?:base|entries)$/.test(file))
+    return { archived, root, start, node, cli, succeed, filesWith, deleteMarkers }
   }
-
-  yield* Effect.forEach(ids, start, { concurrency: "unbounded" })
-  const { send } = node("n1")
-  yield* send({ sql: "CREATE TABLE users (id INTEGER PRIMARY KEY, email TEXT UNIQUE)" })
-  yield* send({ sql: `INSERT INTO users VALUES (1, '${markers.sql}'), (2, 'kept@example.com')` })
-  yield* send({ save: 1, email: markers.typed })
-  for (const id of ids) yield* succeed("snapshot", id)
-  yield* send({ save: 2, email: "kept@example.com" })
-
-  const deleteMarkers = Effect.forEach(deletion, (request) => node("n1").send(request))
-  const archived = () => filesWith(markers.typed).filter((file) => /\.(?:base|entries)$/.test(file))
-  return { archived, root, start, node, cli, succeed, filesWith, deleteMarkers }
-})
+)

@@ -1,30 +1,39 @@
-/** `effect-raft erase` during an upgrade. */
+/** `effect-raft erase`, and the other commands that write SQL, during an upgrade. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
+import { PassThrough } from "node:stream"
+import { Streams } from "../../../packages/cli/src/internal/console/streams.ts"
 import { sources } from "../../fixtures/programs.ts"
 import { copyPrograms } from "../../released/Release.ts"
 import * as Cluster from "./Cluster.ts"
 
-it.live("names a member on 0.11.0, and deletes no archive", () =>
+const previous = () => join(copyPrograms("b69da1e", [sources.erasure]), "ErasureMember.ts")
+
+it.live("erases the files of a member on 0.13.0", () =>
   Effect.gen(function*() {
-    const n2 = join(copyPrograms("1032cb5", [sources.erasure]), "ErasureMember.ts")
-    const { archived, cli, deleteMarkers } = yield* Cluster.make("FileStorage", { n2 })
-    yield* deleteMarkers
-    const before = archived()
-    assert.match(before.join(), /n1\/raft\/archive/)
-    const { code, err } = yield* cli("erase", "--delete-archive")
-    assert.match(err, /Nothing was changed: .*\nn2: it runs a version that does not support this request[^\n]*$/)
-    assert.strictEqual(code, 2)
-    assert.includeMembers(archived(), before)
+    const cluster = yield* Cluster.make("FileStorage", { n2: previous() }, { featureLevel: 5 })
+    yield* cluster.deleteMarkers
+    yield* cluster.succeed("erase", "--delete-archive")
+    assert.deepStrictEqual(Object.values(Cluster.markers).flatMap(cluster.filesWith), [])
   }))
 
-it.live("rewrites the database of a member on 0.12.0, and lists it because that member cannot confirm", () =>
+it.live("on an unfinalized cluster of 0.13.0, the CLI reads, but logs nothing that 0.12.0 cannot replay", () =>
   Effect.gen(function*() {
-    const n2 = join(copyPrograms("e80ff1f", [sources.erasure]), "ErasureMember.ts")
-    const { deleteMarkers, filesWith, succeed } = yield* Cluster.make("FileStorage", { n2 })
-    yield* deleteMarkers
-    const out = yield* succeed("erase", "--delete-archive")
-    assert.deepStrictEqual(out.match(/n\d: the SQL database/g), ["n2: the SQL database"])
-    assert.deepStrictEqual(Object.values(Cluster.markers).flatMap(filesWith), [])
+    const programs = Object.fromEntries(Cluster.ids.map((id) => [id, previous()]))
+    const { archived, cli, root, succeed } = yield* Cluster.make("FileStorage", programs, { featureLevel: 4 })
+    const before = archived()
+    const write = ["sql", "--write", "DELETE FROM users WHERE id = 1 RETURNING id"]
+    for (const args of [write, ["erase", "--delete-archive"]]) {
+      const { code, err } = yield* cli(...args)
+      assert.match(err, /feature level 4.*Run `effect-raft finalize` on 0\.13\.0, or use the CLI/)
+      assert.notStrictEqual(code, 0)
+    }
+    assert.includeMembers(archived(), [...before])
+    const output = new PassThrough()
+    yield* Effect.provideService(succeed("sql", "SELECT email FROM users"), Streams, { ...yield* Streams, output })
+    assert.include(String(output.read()), Cluster.markers.sql)
+    assert.include(yield* succeed("status"), "Feature level 4")
+    yield* succeed("work")
+    yield* succeed("backup", join(root, "backup"))
   }))

@@ -10,18 +10,13 @@ import * as DataMembers from "../console/dataMembers.ts"
 import { tryLoad } from "../load.ts"
 import * as Erasure from "./erasure.ts"
 
-/** A place in the database that an erasure leaves. `results` has no name. */
+/** A place in the database that an erasure leaves. */
 export interface Place {
-  readonly kind: "contentless" | "jobs" | "results"
+  readonly kind: "contentless" | "jobs"
   readonly name: string
 }
 
-const storedRows = "the database stores rows that remote writes have returned, as with DELETE … RETURNING. "
-  + "Only feature level 5 can drop them: run `effect-raft finalize`"
-
 const loadSql = tryLoad(() => import("@effect-raft/sql/SqlOperator"))
-
-const dropsResults = ({ featureLevel }: Erasure.Plan): boolean => featureLevel >= 5
 
 const failed = Effect.mapError(({ message }: { readonly message: string }) =>
   Erasure.failure(undefined, `the SQL database: ${message}`)
@@ -48,11 +43,7 @@ const withSession = <A>(
 
 /** Changes nothing. */
 export const survey = (cluster: Cluster, plan: Erasure.Plan) =>
-  withSession<ReadonlyArray<Place>>(cluster, plan, [], (sql, session) =>
-    Effect.map(
-      sql.unerasedTables(session),
-      (tables) => dropsResults(plan) ? tables : [...tables, { kind: "results", name: "" }]
-    ))
+  withSession<ReadonlyArray<Place>>(cluster, plan, [], (sql, session) => sql.unerasedTables(session))
 
 /** Fails unless the member has rewritten its file after `index`. The reply to `VACUUM` comes from only one member. */
 const confirm = Effect.fnUntraced(function*({ operator }: Cluster, id: string, index: number) {
@@ -76,15 +67,12 @@ export const rewrite = Effect.fnUntraced(function*(cluster: Cluster, before: Era
     [],
     Effect.fnUntraced(function*(sql, session, nodes) {
       const failures = yield* sql.rewriteTables(session)
-      if (dropsResults(before)) yield* sql.dropResults(cluster.operator, nodes)
-      const keepsRows = !dropsResults(before) && (yield* sql.hasStoredRows(session))
+      yield* sql.dropResults(cluster.operator, nodes)
       yield* session.run("VACUUM", () => Effect.void)
-      return keepsRows ? [...failures, storedRows] : failures
+      return failures
     })
   )
-  const plan = yield* Erasure.plan(cluster)
-  const unconfirmed = plan.members.filter(({ remaining }) => remaining.some(({ kind }) => kind === "database"))
-  const others = plan.databases.filter((id) => !unconfirmed.some((member) => member.id === id))
-  yield* Erasure.checkAll(others, (id) => confirm(cluster, id, before.erased.index))
-  return { plan, reasons }
+  const { erased } = yield* Erasure.catchUp(cluster, before.members)
+  yield* Erasure.checkAll(before.databases, (id) => confirm(cluster, id, before.erased.index))
+  return { plan: { ...before, erased }, reasons }
 })

@@ -7,7 +7,6 @@ import { PersistedQueue } from "effect/persistence"
 import { SqlClient } from "effect/sql"
 import { spawnSync } from "node:child_process"
 import { DatabaseSync } from "node:sqlite"
-import { eventually } from "../../../../../test/fixtures/eventually.ts"
 import { Vacuums } from "../../../../sql/src/internal/member/replica/vacuum.ts"
 import * as SqlNodes from "../../SqlNodes.ts"
 
@@ -126,22 +125,13 @@ it.live("fails for an index that has kept a row which its content has lost", () 
     assert.deepStrictEqual([(yield* erase()).code, filesWith(marker)], [0, ""])
   }))
 
-it.live("fails below feature level 5 only if a stored result has rows", () =>
+it.live("drops a stored result that has rows", () =>
   Effect.gen(function*() {
     const { erase, filesWith, start, write } = yield* setUp
-    const node = yield* start("app", { config: { featureLevel: 4 } })
-    yield* Effect.provideService(Raft.ready, Raft.Raft, node.raft)
+    yield* Effect.provideService(Raft.ready, Raft.Raft, (yield* start("app")).raft)
     assert.strictEqual((yield* erase()).code, 0)
     yield* write(`CREATE TABLE users (email); INSERT INTO users VALUES ('${marker}')`)
-    const listed = yield* erase()
-    assert.include(listed.out, "SQL: the stored results of remote writes", listed.err)
     yield* write("DELETE FROM users RETURNING *")
-    const { code, err } = yield* erase()
-    assert.match(err, /not erased yet.*\n.*rows that remote writes have returned.*effect-raft finalize/)
-    assert.strictEqual(code, 1)
-    yield* node.stop
-    const { raft } = yield* start("app", { config: { featureLevel: 5 } })
-    yield* eventually("it is finalized", raft.status, { until: ({ featureLevel }) => featureLevel === 5 })
     assert.deepStrictEqual([(yield* erase()).code, filesWith(marker)], [0, ""])
   }))
 
@@ -159,10 +149,10 @@ it.live("fails if a member has not rewritten its file", () =>
     assert.strictEqual(code, 1)
   }))
 
-it.live("does not fail below feature level 5 because a job was retried or deleted", () =>
+it.live("erases a job that was retried and deleted", () =>
   Effect.gen(function*() {
     const { erase, filesWith, flags, start, succeed } = yield* setUp
-    const { sql } = yield* start("app", { config: { featureLevel: 4 } })
+    const { sql } = yield* start("app")
     yield* PersistedQueue.make({ name: "mail", schema: Schema.String }).pipe(
       Effect.flatMap((queue) => queue.offer(marker, { id: "1" })),
       Effect.provide(Layer.provide(SqlQueue.layer(), Layer.succeed(SqlClient.SqlClient, sql)))

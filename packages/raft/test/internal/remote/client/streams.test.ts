@@ -128,9 +128,7 @@ describe("the streams of a remote client", () => {
         request: (member, request) => {
           requests++
           const isPoll = "any" in (readRequest(request) ?? {})
-          const reason = "this member has no query app/Counter.Total"
-          // In a poll, a member on 0.12.0 reports an unknown query as `died`.
-          const lack = isPoll ? { died: reason } : { absent: reason }
+          const lack = { absent: "this member has no query app/Counter.Total" }
           const update = { outcomes: [lacking.has(member) ? lack : open.pop() ?? { ok: 7 }], hash: "7" }
           if (isPoll) polls++
           return Effect.succeed(write(isPoll ? { any: [[0, update]], seen: 1 } : { ...update, seen: 1 }))

@@ -30,13 +30,6 @@ export const commitSchema: ReadonlyArray<string> = [
   `CREATE TABLE ${horizons} (scope TEXT PRIMARY KEY, horizon INTEGER NOT NULL) WITHOUT ROWID`
 ]
 
-/** Selects a row if the database has these tables. An empty database gets them with its first command. */
-export const hasCommitTable = `SELECT 1 FROM sqlite_schema WHERE name = '${commits}'`
-
-/** Selects every stored reply. */
-export const storedReplies = `SELECT reply FROM ${commits} WHERE typeof(reply) = 'blob'
-  UNION ALL SELECT reply FROM ${replies}`
-
 /** The commit table's limits. They are part of the format, because all members must evict the same records. */
 export interface Retention {
   /** The maximum number of records. Each takes at most 200 bytes. */

@@ -10,13 +10,12 @@ import { assignedTo, isMisread } from "../../client/requests/keyPragmas.ts"
 import { isAdded } from "../../client/requests/scriptTransactions.ts"
 import { ClientTransaction } from "../../client/transactions/clientTransaction.ts"
 import { valuesOf } from "../../sqlite/semantics/preparedStatement.ts"
-import { whyUnsupported } from "../../sqlite/versions/runtime.ts"
-import { type Backend, type Failure, Transaction, type View } from "../../statements/backend.ts"
+import { type Backend, Transaction, type View } from "../../statements/backend.ts"
 import { noticeOf } from "../../statements/parsing/maintenance.ts"
 import { hasWord } from "../../statements/parsing/plainInsert.ts"
 import { wellFormedPragmaOf } from "../../statements/parsing/pragma.ts"
 import { Savepoints } from "../../statements/parsing/savepoints.ts"
-import { scan, tokensOf } from "../../statements/parsing/scanner.ts"
+import { tokensOf } from "../../statements/parsing/scanner.ts"
 import { kindOf } from "../../statements/parsing/statementKind.ts"
 import { namesOf } from "../../statements/protocol/numberedKeys.ts"
 import type { Rejection, Request, ResultSet, Value } from "../../statements/protocol/statement.ts"
@@ -50,17 +49,6 @@ const isRead = ({ sql }: Request): boolean => kindOf(sql) === "read"
 /** Makes a buffered result keep all its columns. Other writes stay `raw`, so that their row IDs cause no conflict. */
 const withNumberedKeys = (request: Request): Request =>
   isRead(request) || hasWord(request.sql, "returning") ? { ...request, form: "numbered" } : request
-
-/**
- * Below feature level 5, wraps a query in a subquery, which makes SQLite rename duplicate columns.
- * Delete it in the release after 0.13.0.
- */
-const withDistinctNames = (request: Request): Request => {
-  const isQuery = isRead(request) && /^(?:select|with)$/.test(scan(request.sql).next().value?.word ?? "")
-  return isQuery && request.sql !== noOp && !isAdded(request)
-    ? { ...request, sql: `SELECT * FROM (${request.sql}\n)` }
-    : request
-}
 
 type Results = ReadonlyArray<readonly [Request, ResultSet]>
 
@@ -119,8 +107,6 @@ export class Session {
   readonly #makeRequests: MakeRequests
   readonly #readOptions: ReadOptions
   readonly #guard: CascadeGuard | undefined
-  readonly #readLevel: Effect.Effect<number, Failure>
-  #featureLevel: number | undefined
   #open: OpenTransaction | undefined
   #failedStatement: number | undefined
   /** `PRAGMA foreign_keys = OFF` lasts for the session, as on a SQLite connection. */
@@ -129,14 +115,7 @@ export class Session {
   #isCommitting = false
   #mayHaveKeptRows = false
 
-  constructor(
-    backend: Backend,
-    makeRequests: MakeRequests,
-    readOptions: ReadOptions,
-    featureLevel: Effect.Effect<number, Failure>,
-    guard?: CascadeGuard
-  ) {
-    this.#readLevel = featureLevel
+  constructor(backend: Backend, makeRequests: MakeRequests, readOptions: ReadOptions, guard?: CascadeGuard) {
     this.#guard = guard
     this.#backend = backend
     this.#makeRequests = makeRequests
@@ -275,13 +254,10 @@ export class Session {
   /** Prepares statements whose results are buffered. */
   #guarded(requests: ReadonlyArray<Request>): Running<Guarded> {
     return Effect.gen({ self: this }, function*() {
-      this.#featureLevel ??= yield* Effect.catch(this.#readLevel, Errors.unavailable)
-      const steps = requests.map(this.#featureLevel >= 5 ? withNumberedKeys : withDistinctNames)
+      const steps = requests.map(withNumberedKeys)
       const guard = this.#ignoresForeignKeys ? undefined : this.#guard
       const open = this.#open
       if (guard === undefined || !steps.some((step) => guard.covers(step))) return { steps, checks: [] }
-      const unsupported = whyUnsupported()
-      if (unsupported !== undefined) return yield* Errors.invalid(unsupported)
       const definitions = open?.definitions ?? (yield* this.#texts(schemaQuery))
       if (open !== undefined) open.definitions = definitions
       return guard.protect(steps, definitions, open?.structural ?? [])

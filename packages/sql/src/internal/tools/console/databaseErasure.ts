@@ -1,16 +1,13 @@
 /**
  * The steps of `effect-raft erase` in the database. `VACUUM` copies every row, so the rows in which SQLite itself keeps
- * deleted values are rewritten first. Those steps are ordinary statements, which members of any level can run.
+ * deleted values are rewritten first.
  */
 import * as Turns from "effect-raft/integration/Turns"
-import * as Text from "effect-raft/shared/Text"
 import * as Effect from "effect/Effect"
 import { keysPragma } from "../../client/requests/keyPragmas.ts"
 import { contentOf, definitions, moduleIn } from "../../sqlite/catalog.ts"
-import { hasCommitTable, storedReplies } from "../../sqlite/connection/commitTable.ts"
 import { howToRebuild } from "../../sqlite/transfer/advice.ts"
 import { literal, quote } from "../../statements/parsing/scanner.ts"
-import { decodeReply } from "../../statements/protocol/replyCodec.ts"
 import type { Session } from "./consoleSession.ts"
 import { rowsOf, tablesWithFinishedJobs } from "./queueOverview.ts"
 
@@ -102,13 +99,4 @@ export const unerasedTables = Effect.fnUntraced(function*(session: Session) {
     ...contentless.map(({ name }) => ({ kind: "contentless", name } as const)),
     ...(yield* tablesWithFinishedJobs(session)).map((name) => ({ kind: "jobs", name } as const))
   ]
-})
-
-const hasRows = ([bytes]: ReadonlyArray<unknown>): boolean => {
-  const reply = Text.isBytes(bytes) ? decodeReply(bytes) : undefined
-  return reply !== undefined && "resultSets" in reply && reply.resultSets.some(({ rows }) => rows.length > 0)
-}
-
-export const hasStoredRows = Effect.fnUntraced(function*(session: Session) {
-  return (yield* rowsOf(session, hasCommitTable)).length > 0 && (yield* rowsOf(session, storedReplies)).some(hasRows)
 })

@@ -100,9 +100,5 @@ export const failed = (state: MailboxesState, { activities, entity, type }: Payl
     return request === undefined ? [] : [{ ...request, id }]
   })
   return (isWorkflow ? ofWorkflow(requests, activities) : requests).filter(hasFailed)
-    .map(({ id, replies }) => ({
-      request: id,
-      expected: replies.at(-1)?.id ?? "",
-      ...activities && { isSelected: true }
-    }))
+    .map(({ id, replies }) => ({ request: id, expected: replies.at(-1)?.id ?? "" }))
 }
