@@ -9,6 +9,9 @@ const pathOf = (name: string, ...args: ReadonlyArray<string>): string =>
 /** A cluster is upgraded from `previous` or `earlier` to the required Node. Each release has another SQLite. */
 export const nodeVersions = { previous: "24.21.0", earlier: "24.14.0", newest: "26.15.1" } as const
 
+/** Release 0.13.0, the last that starts on Node 24. */
+export const lastOnNode24 = "b69da1e"
+
 const nodes = new Map<string, string>()
 
 export const node = (version: string): string => {
@@ -19,4 +22,4 @@ export const node = (version: string): string => {
 
 export const bun = (): string => pathOf("bun@1.5.0", "-e", "console.log(process.execPath)")
 
-export const deno = (): string => pathOf("deno@2.9.6", "eval", "console.log(Deno.execPath())")
+export const deno = (): string => pathOf("deno@2.9.11", "eval", "console.log(Deno.execPath())")

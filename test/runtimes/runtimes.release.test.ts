@@ -104,8 +104,7 @@ describe.each([["Bun", bun, []], ["Deno", deno, ["run", "-A"]]])("on %s", (name,
 
 it.each([
   ["Bun", bun, "-e"],
-  ["Deno", deno, "eval"],
-  ["the previous Node", Binaries.node(Binaries.nodeVersions.previous), "-e"]
+  ["Deno", deno, "eval"]
 ])("handlers are sealed on %s", (_, executable, flag) => {
   const code = `import("./sealProgram.ts").then(({ run }) => run()).then(console.log)`
   assert.strictEqual(

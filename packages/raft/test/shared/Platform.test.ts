@@ -1,10 +1,11 @@
-/** Keys with escape sequences arrive as they were sent. */
-import { assert, it } from "@effect/vitest"
+/** Which platforms are refused, and that keys with escape sequences arrive as they were sent. */
+import { assert, it, vi } from "@effect/vitest"
 import { Effect, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
+import * as Platform from "effect-raft/shared/Platform"
 import { readRequest } from "../../src/internal/remote/protocol/clientMessages.ts"
 
-/** A backslash comes first: V8 then returns it in place of the keys that follow. */
+/** A backslash comes first: V8 13.6 then returns it in place of the keys that follow. */
 const keys = ["\\", "\\", "\n", "\"", "\t", "a\\n", "a\nx", "\ue0000", "\u0000", "\ud800", "__proto__", "\":"]
 const records = keys.map((key) => ({ b: 1, [key]: 2 }))
 
@@ -52,3 +53,20 @@ it.effect("a handler receives escaped keys unchanged from the log and from a sna
       }
     }
   }))
+
+it.each([
+  { versions: { node: "24.21.0", v8: "13.6" }, isRefused: true },
+  { versions: { node: "26.9.0", v8: "14.6" }, isRefused: true },
+  { versions: { node: "26.14.2", v8: "14.6" }, isRefused: true },
+  { versions: { node: "26.15.0", v8: "14.6" }, isRefused: false },
+  { versions: { node: "27.0.0-nightly", v8: "15.0" }, isRefused: false },
+  { versions: { node: "26.12.1", v8: "14.6", bun: "1.5.0" }, isRefused: false },
+  { versions: { node: "26.5.1", v8: "15.8", deno: "2.9.11" }, isRefused: false },
+  { versions: { node: "22.19.0", v8: "" }, isRefused: false },
+  { versions: {}, isRefused: false }
+])("a process with $versions is refused: $isRefused", ({ isRefused, versions }) => {
+  vi.stubGlobal("process", { versions })
+  const reason = Platform.whyUnsupported()
+  vi.unstubAllGlobals()
+  assert.strictEqual(reason !== undefined, isRefused)
+})

@@ -1,6 +1,5 @@
 /** Formats results as a table, JSON or CSV, one chunk of rows at a time. No format rounds or shortens a value. */
 import type { Rows } from "@effect-raft/sql/SqlOperator"
-import { Buffer } from "node:buffer"
 import { escaped, escapedLines } from "../terminal/escape.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 

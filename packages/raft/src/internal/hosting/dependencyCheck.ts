@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as SchemaAST from "effect/SchemaAST"
 import { type Assumption, describe, holds, insist } from "../../shared/Assumptions.ts"
+import { assertSupported, escapedKeys } from "../../shared/Platform.ts"
 import { schemaCopies } from "../schema/ast/decodingDefault.ts"
 import { classSchemas, isClass, partsOf, schemaIds } from "../schema/ast/schemaAst.ts"
 import { isHashed } from "../schema/ast/shape.ts"
@@ -14,7 +15,7 @@ import { graphFields, isGraph } from "../schema/values/wrappedValues.ts"
 import { hashTrees } from "../state/normalize/collectionDiff.ts"
 
 /** The public API cannot replace these. */
-const required = [schemaIds, classSchemas, schemaCopies, dateJson, jsonLinks, valuePrototypes]
+const required = [schemaIds, classSchemas, schemaCopies, dateJson, jsonLinks, valuePrototypes, escapedKeys]
 
 /** These have a fallback. Each is listed with the schemas that rely on it, and with the fallback's cost. */
 const optional: ReadonlyArray<readonly [Assumption, (ast: SchemaAST.AST) => boolean, string]> = [
@@ -27,6 +28,7 @@ const refusal = "this node could diverge from the other members, and does not st
 
 /** Dies with `UnsupportedDependency` if an assumption without a fallback does not hold. Warns about each fallback. */
 export const checkDependencies = Effect.fnUntraced(function*(states: ReadonlyArray<SchemaAST.AST>) {
+  assertSupported()
   for (const assumption of required) insist(assumption, refusal)
   const parts = linkedIn(states)
   const graph = parts.find(isGraph)

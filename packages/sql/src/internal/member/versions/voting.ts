@@ -3,6 +3,7 @@
  * `versionRecord.ts`. The timeouts only prefer the majority's result: safety does not depend on them.
  */
 import type { Raft } from "effect-raft/Raft"
+import * as Platform from "effect-raft/shared/Platform"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { type Ballot, isInTransition } from "../../sqlite/versions/versionRecord.ts"
@@ -23,7 +24,8 @@ const uncheckedWarning = "this node has recomputed writes of another SQLite vers
 
 export const unconfirmedReason = "this node has recomputed writes of another SQLite version, and waits until " +
   "another member confirms them. Start every member that is down or blocked. If none can confirm them, rebuild a " +
-  "member's database with the previous Node version. To accept this node's values instead, remove the other members"
+  `member's database with the previous Node version, and with ${Platform.releaseForOldNode} if that is older than 26.15. ` +
+  "To accept this node's values instead, remove the other members"
 
 /** Whether no verdict has covered the outcomes of the `unchecked` writes yet. Transactions may then be missing. */
 export const isUnconfirmed = ({ record }: VersionGate): boolean =>

@@ -76,7 +76,7 @@ export interface Command {
   readonly isChecked?: boolean | undefined
 }
 
-/** A SQLite version, and a runtime that bundles it, such as `Node 24.14.0`. */
+/** A SQLite version, and a runtime that bundles it, such as `Node 26.15.1`. */
 export interface Runtime {
   readonly sqlite: string
   readonly name: string

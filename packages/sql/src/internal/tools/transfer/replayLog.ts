@@ -10,7 +10,7 @@ import { batchOf } from "../../sqlite/database/committedBatch.ts"
 import type { Database } from "../../sqlite/database/database.ts"
 import { refusalIn, runsOf } from "../../sqlite/versions/refusals.ts"
 import { runtime } from "../../sqlite/versions/runtime.ts"
-import { ofCopy } from "../../sqlite/versions/versionRecord.ts"
+import { howToRun, ofCopy } from "../../sqlite/versions/versionRecord.ts"
 import { encodeV2, isVerify, scanEnd } from "../../statements/protocol/commandCodec.ts"
 import { largeHeapFor } from "../../workers/largeHeap.ts"
 import { commandsBetween, sqlCommandOf } from "./loggedWrites.ts"
@@ -78,9 +78,9 @@ export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, opti
     const record = yield* call("versions")
     const refusal = refusalIn(record && ofCopy(record, runtime.sqlite), commands, runtime)
     if (refusal !== undefined) {
-      const detail = `entry ${
-        batch.indexes[0]
-      } cannot be replayed: ${refusal.reason}. Recover with ${refusal.needs.name}`
+      const detail = `entry ${batch.indexes[0]} cannot be replayed: ${refusal.reason}. Recover with ${
+        howToRun(refusal.needs)
+      }`
       return yield* new SqlFileError({ reason: "Source", detail })
     }
     if (record === undefined) unrecorded = commands.findLast(hasStatements)?.position.index ?? unrecorded

@@ -1,6 +1,7 @@
 /** Endpoints that reach members over HTTP. */
 import * as Effect from "effect/Effect"
 import * as HttpFailure from "../../../../shared/HttpFailure.ts"
+import * as Platform from "../../../../shared/Platform.ts"
 import type { Deadlines } from "../../../primitives/deadlines.ts"
 import { readResponse } from "../../protocol/clientMessages.ts"
 import { type Attempt, cancelled, type Endpoints, type Failure, failureOf } from "../failover.ts"
@@ -60,6 +61,11 @@ const timedOut = (url: string, detail: string): Failure => ({
   isTimeout: true
 })
 
+const misreadKey = "this browser's JSON.parse may misread an escaped key in the response. Update the browser"
+
+const ifReadable = (url: string, text: string): string | Failure =>
+  Platform.mayMisread(text) ? failureOf(url, "Version", misreadKey, false) : text
+
 /**
  * Marks a result as uncertain, because a member may already have applied the request's commands. This affects failures
  * and "session expired" responses, which could otherwise mean that nothing was applied.
@@ -102,7 +108,10 @@ export const make = (
         // Cancel the header timeout before reading the body, because a large body may take longer to transfer.
         deadlines.cancel(onHeadersTimeout)
         if (reply.status > 299) return rejectionOf(url, reply)
-        return await reply.text().catch((error) => inDoubt(url, networkFailure(url, error)))
+        return await reply.text().then(
+          (text) => ifReadable(url, text),
+          (error) => inDoubt(url, networkFailure(url, error))
+        )
       }
       const cancelTimers = () => {
         deadlines.cancel(onHeadersTimeout)
