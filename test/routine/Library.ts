@@ -7,16 +7,14 @@ import { join } from "node:path"
 import { manifestOf } from "../../scripts/packaging/packages.ts"
 import { installBundled } from "../compatible/CurrentPackages.ts"
 import { programOf, sources } from "../fixtures/programs.ts"
-import { latest, type Release, releasesSince, results, unpack } from "../released/Release.ts"
+import { latest, type Release, results, unpack } from "../released/Release.ts"
 
 export interface Library {
   readonly app: string
   readonly cli: string
-  /** Whether a shutdown lets running jobs finish, as it does after 0.6.0. */
-  readonly finishesJobs: boolean
 }
 
-const installed = Effect.fnUntraced(function*(finishesJobs: boolean, install: (project: string) => Promise<void>) {
+const installed = Effect.fnUntraced(function*(install: (project: string) => Promise<void>) {
   mkdirSync(results, { recursive: true })
   const project = mkdtempSync(join(results, "routine-"))
   yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(project, { recursive: true })))
@@ -26,23 +24,19 @@ const installed = Effect.fnUntraced(function*(finishesJobs: boolean, install: (p
   writeFileSync(join(cli, "package.json"), JSON.stringify({ ...manifestOf(cli), version: "0.0.0" }))
   // In a member, Node's type stripper would add to the measured memory.
   writeFileSync(app, stripTypeScriptTypes(readFileSync(sources.routine, "utf8")))
-  return { app, cli: join(cli, "dist/main.js"), finishesJobs }
+  return { app, cli: join(cli, "dist/main.js") }
 })
 
 export const ofRelease = (release: Release) =>
   installed(
-    releasesSince("0.7.0").includes(release),
     (project) => cp(join(unpack(release), "node_modules"), join(project, "node_modules"), { recursive: true })
   )
 
 /** The latest release. */
 export const released = ofRelease(latest)
 
-/** Release 0.5.0, whose data is at feature level 1. */
-export const beforeLevel2 = ofRelease("159a3f6")
-
 /** This checkout, built and installed as users have it. */
-export const built = installed(true, installBundled)
+export const built = installed(installBundled)
 
 /** This checkout as bundles, which start faster. */
-export const bundled = (): Library => ({ app: programOf("routine"), cli: programOf("effect-raft"), finishesJobs: true })
+export const bundled = (): Library => ({ app: programOf("routine"), cli: programOf("effect-raft") })

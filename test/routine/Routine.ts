@@ -29,22 +29,22 @@ const importRecords = Effect.fnUntraced(function*({ cli, members, records, send 
 
 /**
  * Returns a ready cluster and its events. With `upgrade`, the cluster starts on the latest release instead of this
- * checkout. With `finalize`, 0.5.0 creates its data, so it starts below the newest feature level.
+ * checkout. With `finalize`, that release creates its data, so it starts below the newest feature level.
  */
 export const prepare = Effect.fnUntraced(function*(options: Options) {
-  const { events, library, logs, seed } = options
+  const { library, logs, seed } = options
+  const events = yield* Random.withSeed(Events.shuffle(options.events), seed)
   rmSync(logs, { recursive: true, force: true })
   mkdirSync(logs, { recursive: true })
   const node = events.includes("node") ? Binaries.node(Binaries.nodeVersions.previous) : process.execPath
   const initial = events.includes("upgrade") ? yield* Library.released : library
-  const importer = events.includes("finalize") ? yield* Library.beforeLevel2 : initial
+  const importer = events.includes("finalize") ? yield* Library.released : initial
   const cluster = yield* Cluster.make(options, importer, initial, node)
   const ready = Effect.andThen(cluster.ready, options.records === 0 ? Effect.void : importRecords(cluster))
   yield* Effect.timeout(Effect.raceFirst(ready, cluster.crashed), options.limitMillis)
   const operations = Events.on(cluster, library)
-  const order = yield* Random.withSeed(Events.shuffle(events), seed)
   return {
     cluster,
-    events: order.map((name): Load.Event => [name, Random.withSeed(operations[name], `${seed} ${name}`)])
+    events: events.map((name): Load.Event => [name, Random.withSeed(operations[name], `${seed} ${name}`)])
   }
 })

@@ -8,10 +8,7 @@ export const Entry = Schema.Struct({ key: Schema.String, phase: Schema.Literals(
 /** One process of a member, from its start to its exit. */
 export interface Lifetime {
   readonly journal: string
-  /**
-   * Whether its work may run again. Release 0.6.0 interrupts work at a shutdown. A member that is removed while it runs
-   * cannot record its results, as if it were killed.
-   */
+  /** Whether its work may run again. A member that is removed while it runs cannot record its results. */
   mayRepeat: boolean
   /** The Unix time of its SIGTERM. */
   stoppedAt?: number

@@ -1,10 +1,11 @@
-/** The upgrade of three processes whose cluster 0.5.0 created, and that has never been finalized. */
+/** The upgrade of three processes whose cluster 0.5.0 created, through the previous release. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { FeatureLevel } from "effect-raft/engine"
 import { join } from "node:path"
 import { eventually } from "../fixtures/eventually.ts"
 import { latest } from "../released/Release.ts"
+import * as Library from "../routine/Library.ts"
 import * as ShopCluster from "./ShopCluster.ts"
 import { assertEqualHashes } from "./storedHashes.ts"
 
@@ -14,12 +15,14 @@ const programs = {
 }
 
 it.live(
-  "a cluster that 0.5.0 created rises to the oldest level under load, rolls back one release, and is finalized",
+  "a cluster that 0.5.0 created is finalized on the previous release, upgraded under load, rolls back one release, and is finalized",
   () =>
     Effect.gen(function*() {
       const { current, founder, old } = programs
       const cluster = yield* ShopCluster.make(programs)
-      assert.strictEqual((yield* cluster.status).featureLevel.current, 1)
+      assert.strictEqual((yield* cluster.status).featureLevel.current, 4)
+      const { cli } = yield* Library.released
+      assert.include((yield* cluster.cliOf(cli)("finalize")).text, `is now at feature level ${FeatureLevel.oldest}`)
 
       for (const program of [current, old, current]) {
         yield* cluster.deploy(program)
@@ -40,7 +43,7 @@ it.live(
       })
       for (const nodes of [[forgotten], cluster.nodes.slice(0, 2)]) {
         const log = () => nodes.map(({ seen }) => seen.log).join("\n")
-        yield* eventually("the log names the remedy", () => assert.include(log(), "Upgrade all members to 0.12.0"))
+        yield* eventually("the log names the remedy", () => assert.include(log(), "Upgrade all members to 0.13.0"))
       }
     }).pipe(Effect.scoped),
   1_500_000

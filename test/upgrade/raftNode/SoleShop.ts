@@ -1,8 +1,8 @@
 /**
  * A sole node in the working directory, with a typed service and SQL:
- * `SoleShop.ts BUILD [sqlite] [level4] [load] [restored]`. It prints its total and its alarms, takes two orders, and
+ * `SoleShop.ts BUILD [sqlite] [level5] [load] [restored]`. It prints its total and its alarms, takes two orders, and
  * keeps serving. With `load`, it never stops ordering. A large catalogue delays the second checkpoint by many seconds.
- * It runs on 0.12.0 and later.
+ * It runs on 0.13.0 and later.
  */
 import { RaftNode } from "@effect-raft/node"
 import * as Sql from "@effect-raft/sql"
@@ -47,7 +47,7 @@ const node = RaftNode.serve([Shop.layer, Sql.service()]).pipe(
       directory: "data"
     })
   ),
-  Layer.provide(RaftConfig.layer(flags.includes("level4") ? { featureLevel: 4 } : {}))
+  Layer.provide(RaftConfig.layer(flags.includes("level5") ? { featureLevel: 5 } : {}))
 )
 
 const print = (line: string) => Effect.sync(() => writeSync(1, `${line}\n`))

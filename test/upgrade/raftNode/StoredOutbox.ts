@@ -79,7 +79,7 @@ const mailer = Outbox.layer({
   execute: ({ to }) => to === "unknown" ? Effect.fail("no mailbox") : Effect.succeed(`sent: ${to}`)
 })
 
-/** Adds one mail of each kind. The mailer runs the `unsent` mail of the previous round, and stops before the new one. */
+/** Adds one mail of each kind. The mailer runs the previous round's `unsent` mail, and stops before the new one. */
 const round = Effect.gen(function*() {
   yield* Effect.forEach(["valid", "unknown", "later"] as const, send)
   const { outcomes } = yield* report

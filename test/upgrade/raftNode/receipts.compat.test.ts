@@ -1,4 +1,4 @@
-/** The previous release may ignore a sole node's receipts, and may write none. */
+/** This version and the previous release read each other's receipts. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { programOf } from "../../fixtures/programs.ts"
@@ -16,12 +16,12 @@ it.live(`a sole node starts after each kill, through a rollback to ${latest} and
     for (
       const [program, build] of [[current, "first"], [previous, "first"], [current, "first"], [current, "bundled"]]
     ) {
-      const { end, served } = yield* start(cwd, program!, build!, "level4")
+      const { end, served } = yield* start(cwd, program!, build!, "level5")
       assert.strictEqual(served, told)
       told = yield* end(build === "first" ? "SIGKILL" : "SIGTERM")
     }
     // The edit takes effect under the previous release, whose checkpoint then overrules the receipts.
-    const edited = yield* start(cwd, previous, "helper", "level4")
+    const edited = yield* start(cwd, previous, "helper", "level5")
     told = yield* edited.end("SIGTERM")
-    assert.strictEqual((yield* start(cwd, current, "helper", "level4")).served, told)
+    assert.strictEqual((yield* start(cwd, current, "helper", "level5")).served, told)
   }).pipe(Effect.scoped))

@@ -14,14 +14,13 @@ import { freePorts } from "../../fixtures/freePorts.ts"
 import { programOf, sources } from "../../fixtures/programs.ts"
 import { temporaryDirectory } from "../../fixtures/temporaryDirectory.ts"
 import { bundleProgram } from "../../released/bundleProgram.ts"
-import { releasesSince } from "../../released/Release.ts"
+import { latest, releasesSince } from "../../released/Release.ts"
 import { copyOf, outputOf, printedIn } from "./archivedData.ts"
 import { ids, type Store } from "./Savings.ts"
 import type { Report } from "./SavingsMember.ts"
 import type { Printed } from "./StoredSavings.ts"
 
-/** 0.11.0 is the last release in which a custom state machine cannot have `disk`. */
-const released = await bundleProgram("1032cb5", sources.savings, join(import.meta.dirname, "Savings.ts"))
+const released = await bundleProgram(latest, sources.savings, join(import.meta.dirname, "Savings.ts"))
 const current = programOf("savings")
 
 const request = <A>(port: number, path: string) =>
@@ -67,7 +66,7 @@ const makeMember = Effect.fnUntraced(function*(cwd: string, id: string, port: nu
   return { acknowledged, deposit: inTime(deposit), load, report, restart, serve, snapshot, start }
 })
 
-it.live("members go from 0.11.0 to `disk`, back and forward again, and apply each change once", () =>
+it.live("members gain `disk` in an upgrade, lose it in a rollback, gain it again, and apply each change once", () =>
   Effect.gen(function*() {
     const [cwd, ports] = [yield* temporaryDirectory, yield* freePorts(3)]
     const members = yield* Effect.forEach(ids, (id, at) => makeMember(cwd, id, ports[at]!))

@@ -16,12 +16,12 @@ describe.each([latest])("beside %s", async (release) => {
         const { cli } = yield* WorkCluster.make((options) => (options.id === "n2" ? Released : Current).node(options))
         assert.strictEqual((yield* cli("transfer", leader)).code, 0)
         const { code, err } = yield* cli("finalize")
-        assert.match(err, /level 5 is not supported by n2\. Upgrade effect-raft on every member/)
+        assert.match(err, /level 6 is not supported by n2\. Upgrade effect-raft on every member/)
         assert.strictEqual(code, 2)
         assert.include(
           (yield* cli("status")).out,
-          `Feature level 4: the cluster can roll back to effect-raft ${versions[release]}.\n`
-            + "Level 5 needs n2 (not upgraded)."
+          `Feature level 5: the cluster can roll back to effect-raft ${versions[release]}.\n`
+            + "Level 6 needs n2 (not upgraded)."
         )
       }))
   )
@@ -29,6 +29,6 @@ describe.each([latest])("beside %s", async (release) => {
   it.effect("finalize succeeds if no member is upgraded", () =>
     WorkCluster.run(Effect.gen(function*() {
       const { cli } = yield* WorkCluster.make(Released.node)
-      assert.include((yield* cli("finalize")).out, "is already at feature level 4")
+      assert.include((yield* cli("finalize")).out, "is already at feature level 5")
     })))
 })
