@@ -3,6 +3,7 @@ import { assert, it, vi } from "@effect/vitest"
 import { Effect, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import * as Platform from "effect-raft/shared/Platform"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
 import { readRequest } from "../../src/internal/remote/protocol/clientMessages.ts"
 
 /** A backslash comes first: V8 13.6 then returns it in place of the keys that follow. */
@@ -70,3 +71,12 @@ it.each([
   vi.unstubAllGlobals()
   assert.strictEqual(reason !== undefined, isRefused)
 })
+
+it.effect("a node with its own state machine refuses to start on an older Node", () =>
+  Effect.gen(function*() {
+    yield* Effect.addFinalizer(() => Effect.sync(() => vi.unstubAllGlobals()))
+    const versions = { ...process.versions, node: "26.14.0" }
+    vi.stubGlobal("process", Object.create(process, { versions: { value: versions } }))
+    const defect = yield* Effect.catchDefect(TestNodes.make(), Effect.succeed)
+    assert.include(String(defect), "needs Node 26.15 or later, but this is Node 26.14.0")
+  }))

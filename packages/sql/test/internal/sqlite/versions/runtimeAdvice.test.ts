@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { howToRun } from "../../../../src/internal/sqlite/versions/versionRecord.ts"
+import { howToRun } from "../../../../src/internal/sqlite/versions/runtimeAdvice.ts"
 
 it.each([
   ["Node 24.14.0", "Node 24.14.0 and effect-raft 0.13.0"],
