@@ -12,7 +12,7 @@ class Store extends Replicated.Service<Store>()("test/Store", {
   commands: {},
   queries: {
     Get: Replicated.query({ success: Tags }),
-    Text: Replicated.query({ success: Schema.fromJsonString(Tags) })
+    Text: Replicated.query({ success: Schema.fromJsonString(Schema.Record(Schema.String, Schema.Json)) })
   }
 }) {}
 
@@ -37,7 +37,7 @@ const escaped = String.raw`{"onlyInBrowser":1,"\n":2}`
 
 await Effect.all([
   query("Get", `{"tag":1}`),
-  query("Text", JSON.stringify(`{"tag":1}`)),
+  query("Text", JSON.stringify(String.raw`{"text":"a\nb","tag":1}`)),
   query("Get", escaped),
   query("Text", JSON.stringify(escaped)),
   report(Effect.scoped(Store.toLayer({}, { Get: (state) => state, Text: (state) => state }).machine))

@@ -31,7 +31,7 @@ it("the CLI refuses to start", () => {
 it("a browser with the same V8 reads plain keys, rejects escaped keys, and runs no service", () => {
   const { stderr, stdout } = run("olderBrowserProgram.ts")
   const [plain, plainText, escaped, escapedText, service] = stdout.split("\n")
-  assert.deepStrictEqual([plain, plainText], [`{"tag":1}`, `{"tag":1}`], stderr)
+  assert.deepStrictEqual([plain, plainText], [`{"tag":1}`, String.raw`{"text":"a\nb","tag":1}`], stderr)
   for (const line of [escaped, escapedText]) assert.include(line, "may misread an escaped key")
   assert.include(service, "how JSON.parse reads escaped keys")
 })

@@ -67,17 +67,15 @@ export const escapedKeys: Assumption = {
   }
 }
 
-/** Whether a string may be JSON that has an escaped key. */
-const mayHaveEscapedKey = (text: string): boolean => text.includes("\\") && text.includes("\":", text.indexOf("\\"))
-
+/** Whether the text is JSON with an escaped key, possibly in JSON inside one of its strings. */
 const hasEscapedKey = (json: string): boolean => {
   let isFound = false
-  JSON.parse(json, (key, value: unknown) => {
+  const inspect = (key: string, value: unknown) => {
     // This also finds a misread key, which always contains a backslash.
-    isFound ||= JSON.stringify(key).includes("\\") || typeof value === "string" && mayHaveEscapedKey(value)
+    isFound ||= JSON.stringify(key).includes("\\") || typeof value === "string" && hasEscapedKey(value)
     return value
-  })
-  return isFound
+  }
+  return json.includes("\\") && tryOr(() => JSON.parse(json, inspect) !== undefined, false) && isFound
 }
 
 /**
@@ -86,4 +84,4 @@ const hasEscapedKey = (json: string): boolean => {
  *
  * @category checks
  */
-export const mayMisread = (json: string): boolean => !holds(escapedKeys) && tryOr(() => hasEscapedKey(json), false)
+export const mayMisread = (json: string): boolean => !holds(escapedKeys) && hasEscapedKey(json)
