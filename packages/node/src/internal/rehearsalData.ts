@@ -1,7 +1,7 @@
 /** Opens the data of a rehearsal. The files are only read, and stay open until the scope closes. */
 import * as Backup from "@effect-raft/storage/Backup"
 import * as RetainedLog from "@effect-raft/storage/RetainedLog"
-import { Log, Membership } from "effect-raft/engine"
+import { FeatureLevel, Log, Membership } from "effect-raft/engine"
 import { type Data, RehearsalError } from "effect-raft/integration/Rehearse"
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -31,11 +31,21 @@ const statsOf = Effect.fnUntraced(function*(path: string) {
   return stats ?? (yield* refuse(`${resolve(path)} does not exist`))
 })
 
+/** Adds what the rehearsal of data at this level cannot show. */
+const atLevel = (level: number, data: Data<StorageError>): Data<StorageError> => {
+  if (level >= FeatureLevel.oldest) return data
+  const unsealed = `The data is at feature level ${level}, on which a node with your services does not start. Level 5 `
+    + "seals their handlers, and only effect-raft 0.13.0 can show which commands then fail. Rehearse with its "
+    + "`--before-finalize`, and finalize the cluster, before you deploy."
+  return { ...data, skipped: [unsealed, ...data.skipped ?? []] }
+}
+
 export const inBackup = Effect.fnUntraced(function*(path: string) {
   if ((yield* statsOf(path)).isDirectory()) return yield* refuse(`${path} is a directory, not a backup file`)
-  const { bytes, description: { index } } = yield* Backup.open(path)
+  const { bytes, description: { clusterFormat = 0, featureLevel = clusterFormat, index } } = yield* Backup.open(path)
   const skipped = ["A backup contains no commands. To compare the handlers, rehearse on a data directory."]
-  const opened: Opened = { current: { snapshot: { index, bytes }, entries: Stream.empty, last: index, skipped } }
+  const current = atLevel(featureLevel, { snapshot: { index, bytes }, entries: Stream.empty, last: index, skipped })
+  const opened: Opened = { current }
   return opened
 })
 
@@ -83,6 +93,7 @@ export const inDirectory = Effect.fnUntraced(function*(path: string) {
     ))
   const reason = whyUnusable(retained)
   if (reason !== undefined) return yield* refuse(`${path} ${reason}. Use another member's directory, or a backup`)
-  const opened: Opened = { current: dataFrom(retained, retained.snapshots.at(-1)), history: historyOf(retained) }
+  const current = atLevel(FeatureLevel.of(Log.membership(retained.log)), dataFrom(retained, retained.snapshots.at(-1)))
+  const opened: Opened = { current, history: historyOf(retained) }
   return opened
 })
