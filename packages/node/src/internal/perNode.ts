@@ -14,10 +14,6 @@ export const by = <S extends object, I, A, E, R>(
 ): Layer.Layer<A, E, R | I> => {
   const layers = new WeakMap<S, Layer.Layer<A, E, R>>()
   return Layer.fromBuild((memoMap, scope) =>
-    Effect.flatMap(service, (value) => {
-      const layer = layers.get(value) ?? make(value)
-      layers.set(value, layer)
-      return Layer.buildWithMemoMap(layer, memoMap, scope)
-    })
+    Effect.flatMap(service, (value) => Layer.buildWithMemoMap(layers.getOrInsertComputed(value, make), memoMap, scope))
   )
 }

@@ -73,11 +73,7 @@ export class Statements {
   }
 
   #prepare(sql: string): StatementSync {
-    const cached = this.#prepared.get(sql)
-    if (cached !== undefined) return cached
-    const statement = this.#database.prepare(sql)
-    this.#prepared.set(sql, statement)
-    return statement
+    return this.#prepared.getOrInsertComputed(sql, () => this.#database.prepare(sql))
   }
 
   #rowsOf({ maxBytes, sql, values }: Statement): Rows {

@@ -64,9 +64,7 @@ export class Disks {
 
   /** Returns a node's disk, which is initially empty. */
   of(id: string): MemoryStorage.MemoryDisk {
-    const disk = this.disks.get(id) ?? MemoryStorage.makeDisk()
-    this.disks.set(id, disk)
-    return disk
+    return this.disks.getOrInsertComputed(id, () => MemoryStorage.makeDisk())
   }
 
   /** Replaces all disks with those of a restored cluster. */

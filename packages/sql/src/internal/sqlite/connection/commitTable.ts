@@ -185,8 +185,6 @@ export class CommitTable {
   }
 
   #prepare(sql: string): StatementSync {
-    const statement = this.#statements.get(sql) ?? this.#database.prepare(sql)
-    this.#statements.set(sql, statement)
-    return statement
+    return this.#statements.getOrInsertComputed(sql, () => this.#database.prepare(sql))
   }
 }

@@ -19,11 +19,7 @@ class BuiltIn {
 
   call(name: string, args: ReadonlyArray<SQLInputValue>, bigints: boolean): SQLOutputValue {
     const sql = `SELECT ${name}(${args.map(() => "?").join()}) AS value`
-    let statement = this.#prepared.get(sql)
-    if (statement === undefined) {
-      statement = this.#database.prepare(sql)
-      this.#prepared.set(sql, statement)
-    }
+    const statement = this.#prepared.getOrInsertComputed(sql, () => this.#database.prepare(sql))
     statement.setReadBigInts(bigints)
     return statement.get(...args)?.["value"] ?? null
   }

@@ -10,7 +10,7 @@ import type { SqliteConnection } from "../connection/sqliteConnection.ts"
 
 type Rows = Iterable<Readonly<Record<string, Value>>>
 
-/** Whether reading a string into JavaScript altered it: invalid UTF-8 is replaced, and Node 24.10 truncates at NUL. */
+/** Whether reading a string into JavaScript altered it, because invalid UTF-8 is replaced. */
 const isAltered = ({ bytes, value }: Readonly<Record<string, Value>>): boolean =>
   typeof value === "string" && Buffer.from(value).toString("hex").toUpperCase() !== bytes
 

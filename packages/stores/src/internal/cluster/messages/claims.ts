@@ -58,9 +58,7 @@ export class Claims {
     const { address, requestId } = message
     const known = this.requests.get(requestId)
     const entity = known?.entity ?? entityKey(address)
-    const others = this.entities.get(entity)
-    if (others === undefined) this.entities.set(entity, new Set([requestId]))
-    else others.add(requestId)
+    this.entities.getOrInsertComputed(entity, () => new Set()).add(requestId)
     this.positions.add(position)
     this.requests.delete(requestId)
     this.requests.set(requestId, {

@@ -48,12 +48,7 @@ type Addresses = NonNullable<Payload<"Unread">["addresses"]>
  */
 const isAmong = (addresses: Addresses | null): (request: Request) => boolean => {
   if (addresses === null) return () => true
-  const byEntity = new Map<string, Array<Addresses[number]>>()
-  for (const address of addresses) {
-    const others = byEntity.get(address.entity)
-    if (others === undefined) byEntity.set(address.entity, [address])
-    else others.push(address)
-  }
+  const byEntity = Map.groupBy(addresses, ({ entity }) => entity)
   return ({ entity, shard, type }) =>
     byEntity.get(entity)?.some((address) => address.type === type && address.shard === shard) === true
 }
