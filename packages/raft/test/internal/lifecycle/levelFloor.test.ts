@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Logger, Schema } from "effect"
 import { Locks, Operator, type Raft, RaftConfig, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import * as OldLevels from "../../../../../test/fixtures/OldLevels.ts"
@@ -62,7 +62,9 @@ it.effect("an empty node that joins a cluster below level 5 and leads neither ra
   Effect.gen(function*() {
     const cluster = yield* TypedCluster.make({}, ["n1"])
     yield* cluster.start("n1", at(4, Tags.layer))
-    const joining = yield* cluster.start("n2", ({ id }) => Tags.layer({ id, forwards: true }))
+    let log = ""
+    const logger = Logger.layer([Logger.make(({ message }) => void (log += String(message)))])
+    const joining = yield* cluster.start("n2", ({ id }) => Layer.provide(Tags.layer({ id, forwards: true }), logger))
     yield* pass(2000)
     yield* settle(cluster.rafts()[0]!.addVoter({ id: "n2", address: "n2" }))
     yield* settle(cluster.lead("n2"))
@@ -74,8 +76,15 @@ it.effect("an empty node that joins a cluster below level 5 and leads neither ra
       Transport,
       Transport.of({ join: cluster.network.join })
     )
-    assert.include((yield* settle(Effect.flip(operator.node("n2").finalize))).message, "RAFT_FEATURE_LEVEL=5")
+    assert.include(
+      (yield* settle(Effect.flip(operator.node("n2").finalize))).message,
+      "Transfer leadership to a member on 0.13.0"
+    )
     assert.deepStrictEqual(yield* levelsOf(cluster), [4, 4])
+    assert.include(
+      log,
+      "n2 is at feature level 4, and this version needs level 5, so the node will refuse its next start"
+    )
   }))
 
 it.effect.each([1, 4])(
