@@ -49,7 +49,7 @@ describe.each(releasesSince("0.8.0"))("a rehearsal on the data of %s", (release)
   it.live.each(["directory", "backup"])("says if a node would not start on the level of a %s", (kind) => {
     const data = kind === "backup" ? { backup: join(disks, "file.backup") } : { directory: join(disks, "file") }
     return Effect.map(Rehearsal.run(Notes.layer, Notes.layer, data), ({ unchecked }) => {
-      assert.strictEqual(unchecked.join().includes("does not start"), !releasesSince("0.13.0").includes(release))
+      assert.strictEqual(unchecked.join().includes("RAFT_FEATURE_LEVEL=5"), !releasesSince("0.13.0").includes(release))
     })
   })
 

@@ -34,9 +34,9 @@ const statsOf = Effect.fnUntraced(function*(path: string) {
 /** Adds what the rehearsal of data at this level cannot show. */
 const atLevel = (level: number, data: Data<StorageError>): Data<StorageError> => {
   if (level >= FeatureLevel.oldest) return data
-  const unsealed = `The data is at feature level ${level}, on which a node with your services does not start. Level 5 `
-    + "seals their handlers, and only effect-raft 0.13.0 can show which commands then fail. Rehearse with its "
-    + "`--before-finalize`, and finalize the cluster, before you deploy."
+  const unsealed = `The data is at feature level ${level}, on which a node with your own typed services `
+    + "starts only with RAFT_FEATURE_LEVEL=5. That seals their handlers, and only effect-raft 0.13.0 can show which "
+    + "commands then fail. Rehearse with its `--before-finalize`, and finalize the cluster, before you deploy."
   return { ...data, skipped: [unsealed, ...data.skipped ?? []] }
 }
 

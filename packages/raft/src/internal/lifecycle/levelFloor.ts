@@ -56,7 +56,9 @@ export const reportJoin = ({ current }: NodeContext, changes: Stream.Stream<unkn
     Effect.andThen(Effect.suspend(() => awaitsConsent(current.state) ? Effect.sleep(catchUpTime) : Effect.void)),
     Effect.andThen(Effect.suspend(() =>
       awaitsConsent(current.state)
-        ? Effect.logError(`${problemOf(current.state)}, so the node will refuse its next start. ${remedies}`)
+        ? Effect.logError(
+          `${problemOf(current.state)}, so the node cannot restart until its data has that level. ${remedies}`
+        )
         : Effect.void
     ))
   )

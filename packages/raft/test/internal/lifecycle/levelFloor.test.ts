@@ -83,7 +83,7 @@ it.effect("an empty node that joins a cluster below level 5 and leads neither ra
     assert.deepStrictEqual(yield* levelsOf(cluster), [4, 4])
     assert.include(
       log,
-      "n2 is at feature level 4, and this version needs level 5, so the node will refuse its next start"
+      "n2 is at feature level 4, and this version needs level 5, so the node cannot restart"
     )
   }))
 
