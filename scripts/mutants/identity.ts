@@ -40,7 +40,7 @@ export const identity: ReadonlyArray<Row> = [
   },
   {
     name: "bootstraps-without-a-silent-member",
-    file: "raft/Election.ts",
+    file: "raft/PreVoteVeto.ts",
     find: " && !Bootstrap.needsAllMembers(state)",
     replace: "",
     removes: "creates a cluster only once every initial member agrees",

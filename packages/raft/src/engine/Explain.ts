@@ -16,10 +16,12 @@ import * as LogFormatUpgrade from "./rules/cluster/LogFormatUpgrade.ts"
 import * as MessageFilter from "./rules/cluster/MessageFilter.ts"
 import * as PeerHandshake from "./rules/cluster/PeerHandshake.ts"
 import * as Heartbeat from "./rules/election/Heartbeat.ts"
+import * as PreVoteVeto from "./rules/election/PreVoteVeto.ts"
 import * as Roles from "./rules/election/Roles.ts"
 import * as Successor from "./rules/election/Successor.ts"
 import * as Reconfiguration from "./rules/membership/Reconfiguration.ts"
 import * as LogRepair from "./rules/replication/LogRepair.ts"
+import * as SuccessorsFirst from "./rules/replication/SuccessorsFirst.ts"
 
 /** The leader's view of another member. */
 export interface MemberView {
@@ -163,6 +165,12 @@ const catchUpOf = ({ commit, heardLeaderAt, id, leader, log, now, receiving, set
   return isContacted && isNew ? `${id} is receiving the log from ${leader}, and has ${log.last} entries` : undefined
 }
 
+/** Why a restarted node starts no election, even with a quorum of pre-votes. */
+const vetoes = (state: State): ReadonlyArray<string> =>
+  (PreVoteVeto.defersAfterRestart(state) ? PreVoteVeto.opponents(state) : []).map((other) =>
+    `${state.id} has restarted, and lets ${other} start an election first, because ${other} may have a longer log`
+  )
+
 /** Why this node has no leader. */
 const withoutLeader = (state: State): ReadonlyArray<string> => {
   const { electionDeadline, id, log, now, role } = state
@@ -218,8 +226,16 @@ const withoutLeader = (state: State): ReadonlyArray<string> => {
     `${id} ${phase} in term ${state.term}. It needs a quorum of ${Describe.members(membership)}`,
     `votes so far: ${votes.length === 0 ? "none" : votes.join(", ")}`,
     ...denials,
+    ...vetoes(state),
     ...silent.map((other) => `${other} has not responded`)
   ]
+}
+
+/** The followers for which a member that cannot lead waits. */
+const heldBack = (state: State<Leader>, id: NodeId, index: Index): ReadonlyArray<string> => {
+  const awaited = SuccessorsFirst.mustWait(state, id) ? SuccessorsFirst.awaitedFor(state, index) : []
+  const names = awaited.map((each) => each.id).join(", ")
+  return awaited.length === 0 ? [] : [`${id} cannot lead, so it receives entry ${index} only after ${names}`]
 }
 
 /** Why the leader has not committed `index`. */
@@ -237,6 +253,7 @@ const uncommitted = (state: State<Leader>, index: Index): ReadonlyArray<string> 
         ? `${member.id} has not responded since ${state.id} became leader`
         : `${member.id} has entries up to ${member.match} and last responded ${ago(state, member.heardAt)} ms ago`
     ),
+    ...lacking.flatMap(({ id }) => heldBack(state, id, index)),
     ...(index < role.since
       ? [`entry ${index} is from an earlier term, so it commits together with entry ${role.since}`]
       : [])

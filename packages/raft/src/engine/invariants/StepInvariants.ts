@@ -131,6 +131,30 @@ const isUpToDateCandidate = ({ before, inputs }: Step, candidate: string): boole
     LogPosition.isUpToDate(input.message.last, LogRepair.requiredOfCandidates(before))
   )
 
+/** Whether a message keeps a member that cannot lead from getting ahead of a follower that could replace the leader. */
+export const sparesSuccessors = (state: State, { message, to }: Of<"Send">): boolean => {
+  if (message._tag !== "AppendEntries" || message.runs.length === 0 || !isLeader(state)) return true
+  const { commit, log, now, role, settings } = state
+  return message.last <= commit || Membership.mayLead(Log.membershipOf(log, to), to)
+    || role.progress.every((each) =>
+      each.match >= message.last || !Membership.isElectable(Log.membership(log), each.id)
+      || !Progress.keepsUp(each, now, settings.electionTimeout)
+    )
+}
+
+/** Whether an electable voter has rejected the pre-vote of a restarted node, and has not granted it since. */
+const isVetoed = ({ after, before: { log, role }, inputs }: Step): boolean => {
+  if (role._tag !== "PreCandidate" || after.now >= (after.defersUntil ?? Number.NEGATIVE_INFINITY)) return false
+  const granted = inputs.flatMap((input) =>
+    input._tag === "Receive" && input.message._tag === "PreVoteReply" && input.message.granted
+      ? [input.message.from]
+      : []
+  )
+  return role.refused.some(({ from }) =>
+    Membership.isElectable(Log.membership(log), from) && !role.granted.includes(from) && !granted.includes(from)
+  )
+}
+
 /** The invariants of every step, keyed by name. */
 export const ofStep: InvariantSet<Step> = {
   "the term and the commit, dispatched and applied indexes never decrease": ({ after, before }) =>
@@ -234,6 +258,10 @@ export const ofStep: InvariantSet<Step> = {
       "Send",
       ({ message, to }) => message._tag !== "VoteReply" || !message.granted || isUpToDateCandidate(step, to)
     ),
+  "a restarted node that still defers starts no election whose pre-vote an electable voter has rejected": (step) =>
+    all(step, "Send", ({ message }) => message._tag !== "RequestVote" || message.isTransfer || !isVetoed(step)),
+  "a member that cannot lead receives an uncommitted entry only after every electable follower that keeps up": (step) =>
+    all(step, "Send", (output) => sparesSuccessors(step.after, output)),
   "a node under repair grants no votes": (step) =>
     !LogRepair.isRepairing(step.after) ||
     all(
