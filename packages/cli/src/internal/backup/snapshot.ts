@@ -16,17 +16,19 @@ import { Failure } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 
-/** How long one attempt waits for the leader to commit an entry. */
+/** How long one attempt waits for the leader to commit its entries. */
 const commitTimeout = "3 seconds"
 
 /**
- * Waits until the leader's commit index is up to date, and returns it. A new leader's commit index may lag until the
- * leader commits an entry of its own term (§6.4). The index cannot advance before that commit, so any increase ends the
- * wait.
+ * Waits until the leader has committed the log that it had at first, and returns its commit index. Until then, that
+ * index may lack commands that an earlier leader has acknowledged (§6.4), or a follower after a commit notice.
  */
 const currentCommitIndex = ({ node, status: first }: FindLeader.FindLeader) =>
   first.commit >= first.last ? Effect.succeed(first.commit) : node.status.pipe(
-    Effect.repeat({ schedule: Schedule.spaced("50 millis"), until: ({ commit }) => commit > first.commit }),
+    Effect.repeat({
+      schedule: Schedule.spaced("50 millis"),
+      until: ({ commit, term }) => commit >= first.last || term !== first.term
+    }),
     Effect.map(({ commit, role, term }) => role === "leader" && term === first.term ? commit : undefined),
     Effect.timeoutOrElse({ duration: commitTimeout, orElse: () => Effect.undefined })
   )

@@ -11,6 +11,7 @@ import { type Next, next } from "../../data/Next.ts"
 import * as Sizes from "../../data/Sizes.ts"
 import { isLeader, type Leader, type LeaderCommit, type State } from "../../data/State.ts"
 import * as Heartbeat from "../election/Heartbeat.ts"
+import * as CommitNotice from "../replication/CommitNotice.ts"
 
 /**
  * The new `State.tidings` after a message from the leader. The node keeps the old commit index until it has applied
@@ -21,7 +22,7 @@ export const leaderCommitOf = ({ applied, now, tidings }: State, { commit, term 
 
 /**
  * The equivalent of `leaderCommitOf` on the leader. A round acknowledged by a quorum proves that no other leader had
- * committed anything when that round started.
+ * committed anything when that round started. A follower may have committed a vouched entry before that.
  */
 export const ownCommit = (state: State<Leader>): LeaderCommit => {
   const { applied, commit, role: { rounds }, term, tidings } = state
@@ -30,7 +31,8 @@ export const ownCommit = (state: State<Leader>): LeaderCommit => {
   const isSameTerm = tidings.term === term
   if (isSameTerm && (newest === undefined || newest.at <= tidings.at)) return tidings
   const confirmed = Heartbeat.confirmedRound(state)
-  const at = rounds.findLast((round) => round.sequence <= confirmed)?.at ?? Number.NEGATIVE_INFINITY
+  const confirmedAt = rounds.findLast((round) => round.sequence <= confirmed)?.at ?? Number.NEGATIVE_INFINITY
+  const at = Math.min(confirmedAt, CommitNotice.completeUntil(state))
   return isSameTerm && at <= tidings.at ? tidings : { term, commit, at }
 }
 
