@@ -4,8 +4,8 @@ import { Clock, Effect, Fiber, type Scope, Struct } from "effect"
 import { Message } from "effect-raft/engine"
 import * as Operator from "effect-raft/Operator"
 import { type Connection, type Self, Transport } from "effect-raft/Transport"
-import * as TestNodes from "../../../test/fixtures/TestNodes.ts"
-import * as VirtualTime from "../../../test/fixtures/VirtualTime.ts"
+import * as TestNodes from "../../../../test/fixtures/TestNodes.ts"
+import * as VirtualTime from "../../../../test/fixtures/VirtualTime.ts"
 
 /** The delay of each message, in milliseconds. */
 const delay = 10
