@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, StateMachine } from "effect-raft"
+import { QuorumBootstrap } from "effect-raft/shared/QuorumBootstrap"
 import { Transport } from "effect-raft/Transport"
 import { elapse, seeded } from "../../../../test/fixtures/TestNodes.ts"
 
@@ -26,6 +27,7 @@ it.effect.each(cases)(
         Layer.build(
           Raft.layer({ id, bootstrap: { members } }).pipe(
             Layer.provide(Layer.succeed(StateMachine.StateMachine, machine)),
+            Layer.provide(Layer.succeed(QuorumBootstrap, running < members.length)),
             Layer.provide(MemoryStorage.layerDisk(MemoryStorage.makeDisk())),
             Layer.provide(Layer.succeed(Transport, Transport.of({ join: network.join })))
           )

@@ -6,8 +6,10 @@ import type { State } from "../../engine/data/State.ts"
 import * as Describe from "../../engine/Describe.ts"
 import type { Fatal } from "../../RaftError.ts"
 import type { MembershipManager } from "../../shared/MembershipManager.ts"
+import type { Removal } from "../../shared/Removal.ts"
 import type { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
+import type { ChangeNotifier } from "../commands/changes/changeNotifier.ts"
 import type { Contacts } from "../driver/peers/contacts.ts"
 import type { EventHistory } from "./history/eventHistory.ts"
 import type { LeaderHistory } from "./history/leaderHistory.ts"
@@ -24,6 +26,7 @@ export interface StatusPublisher {
   readonly status: Effect.Effect<Status.Status>
   /** Emits the current status, and again after each change that `Status.differs` detects. */
   readonly changes: Stream.Stream<Status.Status>
+  readonly removal: Removal
   /** Publishes the changes of a loop iteration. Returns undefined if there are none. */
   readonly onIteration: (before: State, after: State) => Effect.Effect<void> | undefined
   readonly stop: (reason: Fatal) => Effect.Effect<void>
@@ -38,6 +41,7 @@ export interface Options extends Omit<Metrics.Options, "status" | "watch"> {
     readonly machine: StateMachine["Service"]
     readonly typed?: Pick<Status.Status, "outboxes"> | undefined
   }
+  readonly feed: ChangeNotifier | undefined
   readonly contacts: Contacts
   readonly manager: MembershipManager | undefined
 }
@@ -76,7 +80,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   yield* setMembers(current.state)
   const watch = new UnreachableMembers()
   const localHealth = new LocalHealth.LocalHealth(manager)
-  const removal = new OwnRemoval(manager)
+  const removal = new OwnRemoval(manager, options.feed)
   const metrics = yield* Metrics.make({ ...options, status: statusNow, watch })
 
   const publish = Effect.fnUntraced(function*(before: State, after: State) {
@@ -99,6 +103,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     status: Effect.sync(statusNow),
     // A new subscriber first receives the current status, not the last published one.
     changes: Stream.map(SubscriptionRef.changes(published), (status, i) => i === 0 ? statusNow() : status),
+    removal,
     onIteration: (before, after) => {
       activity.onIteration(before, after)
       history.onIteration(before, after)
@@ -106,7 +111,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
       const memberLogs = logAll(watch.changes(after), Effect.logInfo)
       events.onIteration(after, watch.lost)
       const localLogs = logAll(localHealth.changes(before, after), logHealthChange)
-      const logs = both(both(handshake.warn(), removal.warn(after)), both(memberLogs, localLogs))
+      const logs = both(both(handshake.warn(), removal.onIteration(after)), both(memberLogs, localLogs))
       const differs = Status.differs(before, after)
       if (!differs && before.successors === after.successors) return logs
       return both(logs, differs ? publish(before, after) : setMembers(after))

@@ -1,27 +1,43 @@
-/** Reports once that this node was removed from its cluster. */
+/** Detects that this node was removed from its cluster. It then logs a warning, and fails the node's streams. */
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type { State } from "../../../engine/data/State.ts"
 import { isRemoved, wasRemoved } from "../../../engine/rules/membership/Reconfiguration.ts"
 import type { MembershipManager } from "../../../shared/MembershipManager.ts"
+import type { Removal } from "../../../shared/Removal.ts"
+import type { ChangeNotifier } from "../../commands/changes/changeNotifier.ts"
 
-export class OwnRemoval {
-  private isReported = false
+export class OwnRemoval implements Removal {
+  isRemoved = false
+  readonly next: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.pending))
+  private pending = Deferred.makeUnsafe<void>()
   private readonly manager: MembershipManager | undefined
+  private readonly feed: ChangeNotifier | undefined
 
-  constructor(manager?: MembershipManager) {
+  constructor(manager?: MembershipManager, feed?: ChangeNotifier) {
     this.manager = manager
+    this.feed = feed
+  }
+
+  /** Returns the warning, once for each removal. */
+  onIteration(state: State): Effect.Effect<void> | undefined {
+    const isOut = this.isOut(state)
+    if (isOut === this.isRemoved) return undefined
+    this.isRemoved = isOut
+    this.feed?.setRemoved(isOut)
+    if (!isOut) return undefined
+    const { pending } = this
+    this.pending = Deferred.makeUnsafe()
+    Deferred.doneUnsafe(pending, Effect.void)
+    return Effect.logWarning(`${state.id} was removed from the cluster. Unless you are adding it again, stop it`)
   }
 
   /** After a snapshot, the log may not show this node as a former member. A peer has then sent the `successors`. */
-  warn(state: State): Effect.Effect<void> | undefined {
-    // A returning node replays its earlier removal while it adds itself again.
-    if (this.manager?.whyNotJoined() !== undefined) return undefined
-    const { id, log, successors } = state
-    const wasReported = this.isReported
-    this.isReported = isRemoved(state) && (wasRemoved(log, id) || successors !== undefined)
-    if (wasReported || !this.isReported) return undefined
-    return Effect.logWarning(
-      `${id} was removed from the cluster. Unless you are adding it again, stop it`
-    )
+  private isOut(state: State): boolean {
+    const { commit, heardLeaderAt, id, log, now, settings, successors, tidings } = state
+    if (!isRemoved(state) || !(wasRemoved(log, id) || successors !== undefined)) return false
+    // A returning node replays its earlier removal while it adds itself again, or catches up with a leader.
+    const isCatchingUp = commit < tidings.commit && now - heardLeaderAt < settings.electionTimeout
+    return !isCatchingUp && this.manager?.whyNotJoined() === undefined
   }
 }

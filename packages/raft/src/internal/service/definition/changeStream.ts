@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import type { Fatal } from "../../../RaftError.ts"
+import type { Fatal, NotLeader } from "../../../RaftError.ts"
 import type { Cursor, Event } from "../../commands/changes/changeBuffer.ts"
 import type { ChangeNotifier } from "../../commands/changes/changeNotifier.ts"
 
@@ -46,12 +46,12 @@ export const read = (source: Source, after: Cursor | undefined): Page => {
 }
 
 /** Waits for changes of the service after a position. */
-export const next = (source: Source, after: Cursor | undefined): Effect.Effect<Page, Fatal> =>
+export const next = (source: Source, after: Cursor | undefined): Effect.Effect<Page, Fatal | NotLeader> =>
   Effect.suspend(() => {
     const { feed } = source
     const page = read(source, after)
     if (page.changes.length > 0) return Effect.succeed(page)
-    return feed.stopped ?? Effect.flatMap(feed.changed(feed.version), () => next(source, page.at))
+    return feed.stopped ?? feed.removal ?? Effect.flatMap(feed.changed(feed.version), () => next(source, page.at))
   })
 
 /** Creates a stream of changes by fetching one page after another. */
