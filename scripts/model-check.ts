@@ -52,7 +52,16 @@ const explore = (configuration: ModelCheck.Configuration, states: number): Line 
   const seconds = (performance.now() - start) / 1000
   const statesPerSecond = Math.round(report.states / seconds)
   const end = counterexample !== undefined ? "BROKEN" : report.isExhausted ? "exhausted" : "bounded"
-  print(report.name, report.states, report.steps, report.depth, report.recoveries, statesPerSecond, end)
+  print(
+    report.name,
+    report.states,
+    report.steps,
+    report.depth,
+    report.recoveries,
+    report.earlyCommits,
+    statesPerSecond,
+    end
+  )
   if (counterexample !== undefined) console.log(`\n${counterexample.script}`)
   return { ...report, seconds, statesPerSecond, violation: counterexample?.sentence }
 }
@@ -65,7 +74,7 @@ const main = (): number => {
     for (const { about, name } of ModelConfigurations.all) console.log(name.padEnd(22), about)
     return 0
   }
-  print("configuration", "states", "steps", "depth", "recoveries", "states/s", "")
+  print("configuration", "states", "steps", "depth", "recoveries", "on notices", "states/s", "")
   const lines = chosen(positionals).map((configuration) => explore(configuration, bound))
   const total = (of: (line: Line) => number) => lines.reduce((sum, line) => sum + of(line), 0)
   print("all", total(({ states }) => states), total(({ steps }) => steps), "", total(({ recoveries }) => recoveries))

@@ -1,5 +1,7 @@
+import * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import * as Script from "@effect-raft/testing/Script"
 import { assert, describe, it } from "@effect/vitest"
+import { State } from "effect-raft/engine"
 import * as StateHash from "./stateHash.ts"
 import * as Symmetry from "./symmetry.ts"
 
@@ -35,6 +37,8 @@ const scripts: Readonly<Record<string, ReadonlyArray<string>>> = {
   "a removal": ["timeout n1", "deliver", "change n1 remove n3", "deliver n1→n2"],
   "another removal": ["timeout n1", "deliver", "change n1 remove n1", "deliver n1→n2"],
   "a transfer": ["timeout n1", "deliver", "transfer n1 to n2 within 1"],
+  "a proposal": ["timeout n1", "deliver", "propose n1"],
+  "a forwarded proposal": ["timeout n1", "deliver", "propose n1 forwarded"],
   "a later time": ["timeout n1", "deliver", "wait 0.5"]
 }
 
@@ -55,6 +59,31 @@ describe("the state hash", () => {
     const hashes = new Set(Object.values(scripts).map((script) => hashAfter(script)))
 
     assert.strictEqual(hashes.size, Object.keys(scripts).length)
+  })
+
+  it("covers notices, the leader's promise and a follower's pace", () => {
+    const lines = ["settings sendsNotices=true", "node n1 n2 n3*", "timeout n1", "deliver", "disk n2 slow"]
+    const script = [...lines, "propose n1 forwarded", "deliver"].map((line) => `> ${line}`).join("\n")
+    const hashWith = (id: string, change: (state: State.State) => State.State) => {
+      const { cluster } = Script.play(script)
+      const node = EngineCluster.nodeOf(cluster, id)
+      node.state = change(node.state)
+      return StateHash.hashOf(Symmetry.make(cluster, new Set(), cluster.flights), [], cluster.flights, false)
+    }
+    const asLeader = (change: (role: State.Leader) => Partial<State.Leader>) =>
+      hashWith(
+        "n1",
+        (state) => State.isLeader(state) ? { ...state, role: { ...state.role, ...change(state.role) } } : state
+      )
+
+    const hashes = [
+      asLeader(() => ({})),
+      asLeader(() => ({ vouched: undefined })),
+      asLeader(({ progress }) => ({ progress: progress.map((each) => ({ ...each, pace: undefined })) })),
+      hashWith("n2", (state) => ({ ...state, noticed: undefined }))
+    ]
+
+    assert.strictEqual(new Set(hashes).size, hashes.length)
   })
 
   it("does not depend on how long the cluster has been running", () => {

@@ -4,7 +4,7 @@
  * Each move corresponds to one or two script commands, so the path to a state can be replayed.
  */
 import * as EngineCluster from "@effect-raft/testing/EngineCluster"
-import { Engine } from "effect-raft/engine"
+import { Engine, Log, Membership } from "effect-raft/engine"
 import * as Requests from "../../packages/testing/src/internal/engineCluster/requests.ts"
 import { commands } from "../../packages/testing/src/internal/script/commands.ts"
 import { type Arguments, parseArguments } from "../../packages/testing/src/internal/script/notation.ts"
@@ -29,10 +29,12 @@ export interface Allowance {
   /** Stopped nodes that restart with an empty disk. */
   readonly wipes: number
   readonly proposals: number
+  /** Proposals that a follower has forwarded. The leader vouches for them with commit notices. */
+  readonly forwarded: number
   /** Reads on leaders, or on all nodes if `readers` is `all`. */
   readonly reads: number
   readonly leaseReads: number
-  /** Reports to a follower that its leader is down. A report may be false. */
+  /** Reports that a leader is down, or a follower beside a member that cannot lead. A report may be false. */
   readonly hints: number
 }
 
@@ -75,6 +77,7 @@ const kinds = [
   "damages",
   "wipes",
   "proposals",
+  "forwarded",
   "reads",
   "leaseReads",
   "hints"
@@ -90,7 +93,7 @@ export const initial = (cluster: Cluster, { allowance, keepsSpent, wishes }: Lim
 
 export type Move =
   | { readonly _tag: "Deliver" | "Repeat" | "Lose"; readonly flight: Flight }
-  | { readonly _tag: "Timeout" | "Restart" | "Wipe" | "Propose"; readonly node: Node }
+  | { readonly _tag: "Timeout" | "Restart" | "Wipe" | "Propose" | "Forward"; readonly node: Node }
   | { readonly _tag: "Hint"; readonly node: Node; readonly peer: string }
   | { readonly _tag: "Damage"; readonly node: Node; readonly from: number }
   | { readonly _tag: "Persist"; readonly node: Node; readonly write: number }
@@ -151,10 +154,19 @@ const addRequestMoves = ({ readers, wishes }: Limits, world: World, node: Node, 
   }
   if (!isLeader(node)) return
   if (leftOf(world, "proposals") > 0) moves.push({ _tag: "Propose", node })
+  if (leftOf(world, "forwarded") > 0) moves.push({ _tag: "Forward", node })
   const open = world.left[requestsSlot] ?? 0
   for (const [index, command] of wishes.entries()) {
     if ((open & (1 << index)) !== 0) moves.push({ _tag: "AdminRequest", node, index, command })
   }
+}
+
+/** The peers whose being down matters to a node: its leader, or the followers for which a member waits. */
+const watchedBy = ({ id, state: { leader, log, role } }: Node): ReadonlyArray<string> => {
+  if (role._tag !== "Leader") return leader === undefined || leader === id ? [] : [leader]
+  const membership = Log.membership(log)
+  const electable = role.progress.map((each) => each.id).filter((each) => Membership.mayLead(membership, each))
+  return electable.length < role.progress.length ? electable : []
 }
 
 /** Whether the state exceeds the bounds. */
@@ -174,11 +186,7 @@ export const movesOf = (limits: Limits, world: World): ReadonlyArray<Move> => {
       continue
     }
     if (leftOf(world, isLeader(node) ? "heartbeats" : "timeouts") > 0) moves.push({ _tag: "Timeout", node })
-    const { leader } = node.state
-    // Report only the leader as down, because the engine ignores reports about other peers.
-    if (leftOf(world, "hints") > 0 && leader !== undefined && leader !== node.id) {
-      moves.push({ _tag: "Hint", node, peer: leader })
-    }
+    if (leftOf(world, "hints") > 0) { for (const peer of watchedBy(node)) moves.push({ _tag: "Hint", node, peer }) }
     addDiskMoves(world, node, moves)
     addRequestMoves(limits, world, node, moves)
   }
@@ -202,6 +210,8 @@ const costOf = (move: Move): keyof Allowance | undefined => {
       return "wipes"
     case "Propose":
       return "proposals"
+    case "Forward":
+      return "forwarded"
     case "Hint":
       return "hints"
     case "Read":
@@ -254,6 +264,8 @@ const act = (cluster: Cluster, node: Node, move: Exclude<Move, { readonly flight
       return EngineCluster.crash(cluster, node, move.keeping)
     case "Propose":
       return EngineCluster.take(cluster, node, [Requests.proposal(cluster, node, 1)])
+    case "Forward":
+      return EngineCluster.take(cluster, node, [Requests.forwarded(cluster, node, 1)])
     case "Read":
       return EngineCluster.take(cluster, node, [Requests.read(cluster, move.isLease)])
     case "Hint":
@@ -315,6 +327,8 @@ export const toCommands = (world: World, move: Move): ReadonlyArray<string> => {
       return [`crash ${move.node.id} keeping ${move.keeping}`]
     case "Damage":
       return [`damage ${move.node.id} from ${move.from}`]
+    case "Forward":
+      return [`propose ${move.node.id} forwarded`]
     case "Read":
       return [`read ${move.node.id}${move.isLease ? " by lease" : ""}`]
     case "Hint":

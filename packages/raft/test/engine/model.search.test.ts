@@ -1,12 +1,14 @@
 import * as Script from "@effect-raft/testing/Script"
 import { assert, describe, it } from "@effect/vitest"
+import * as Notices from "../../../../test/model/configurations/notices.ts"
 import * as ModelCheck from "../../../../test/model/ModelCheck.ts"
 import * as ModelConfigurations from "../../../../test/model/ModelConfigurations.ts"
 import * as BrokenEngines from "./BrokenEngines.ts"
 import * as BrokenMembers from "./BrokenMembers.ts"
+import * as BrokenSurvivors from "./BrokenSurvivors.ts"
 
 /** The maximum number of states per configuration. Use `pnpm model` to visit more. */
-const states = 500
+const maxStates = 500
 
 /** The maximum number of states within which each injected bug must be found. */
 const maxStatesPerBug = 12_000
@@ -14,17 +16,24 @@ const maxStatesPerBug = 12_000
 describe("the unmodified engine", () => {
   for (const configuration of ModelConfigurations.all) {
     it(`satisfies all invariants where ${configuration.about}`, () => {
+      // A configuration with `loses` checks recovery in every state, which costs ten times as much.
+      const states = configuration.loses === undefined ? maxStates : maxStates / 5
       const report = ModelCheck.check(configuration, { states })
 
       assert.isUndefined(report.counterexample?.script)
       assert.isTrue(report.isExhausted || report.states === states, "the search ended before its bound")
       assert.isAbove(report.recoveries, 0)
+      if (Notices.all.includes(configuration)) assert.isAbove(report.earlyCommits, 0)
     })
   }
 })
 
 describe("an engine that", () => {
-  for (const { bug, reduce, violation, where } of [...BrokenEngines.engines, ...BrokenMembers.engines]) {
+  for (const { bug, reduce, violation, where } of [
+    ...BrokenEngines.engines,
+    ...BrokenMembers.engines,
+    ...BrokenSurvivors.engines
+  ]) {
     it(`${bug} is caught with a replayable counterexample`, () => {
       const { counterexample } = ModelCheck.check(where, { states: maxStatesPerBug, reduce })
       const script = counterexample?.script ?? ""

@@ -61,7 +61,8 @@ const peerOf = ({ id, incarnation = 0, state }: Introduced) => ({ id, incarnatio
 const recordFormat = ({ formats }: Introductions, state: State.State, { id, settings }: State.State): State.State => {
   const others = (state.identity?.readers ?? []).filter((reader) => reader.id !== id)
   const { electionTimeout } = settings
-  return Engine.learnFormats(state, [...others, { id, format: formats.get(id) ?? 1, electionTimeout }])
+  const notices = settings.sendsNotices === true && { takesNotices: true as const }
+  return Engine.learnFormats(state, [...others, { id, format: formats.get(id) ?? 1, electionTimeout, ...notices }])
 }
 
 /** Records a node's own log format, before any handshake. */

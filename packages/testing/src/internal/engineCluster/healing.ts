@@ -127,8 +127,22 @@ export const checkRecovery = (cluster: EngineCluster.Cluster, all: Nodes): void 
   const proposal = Requests.proposal(cluster, leader, 1)
   EngineCluster.take(cluster, leader, [proposal])
   heal(cluster, all.filter(({ id }) => !cluster.history.wiped.has(id)), 1)
-  const outcome = proposal._tag === "Propose"
-    ? cluster.history.outcomes.get(ClusterInvariants.contentOf(proposal.batch, 0))
-    : undefined
+  const outcome = cluster.history.outcomes.get(ClusterInvariants.contentOf(proposal.batch, 0))
   expect(`a write is committed (outcome: ${outcome ?? "pending"})`, outcome === "resolved")
+}
+
+/**
+ * Stops the `lost` nodes for good, drops their messages in flight, and runs `checkRecovery` on the survivors. Their
+ * leader must have the payload of every entry that any node has committed, even if only a follower did, on a notice.
+ */
+export const checkSurvivors = (cluster: EngineCluster.Cluster, lost: ReadonlyArray<string>): void => {
+  for (const node of lost.map((id) => EngineCluster.nodeOf(cluster, id))) {
+    if (node.isUp) EngineCluster.crash(cluster, node, 0)
+  }
+  cluster.flights = cluster.flights.filter(({ message }) => !lost.includes(message.from))
+  const survivors = [...cluster.nodes.values()].filter(({ id }) => !lost.includes(id))
+  checkRecovery(cluster, survivors)
+  const entries = survivors.find(({ state }) => state.role._tag === "Leader")?.entries ?? []
+  const missing = cluster.history.committed.findIndex(({ content }, at) => entries[at]?.content !== content)
+  expect(`the leader has every committed command (it lacks entry ${missing + 1})`, missing === -1)
 }

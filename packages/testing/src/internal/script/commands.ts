@@ -10,7 +10,7 @@
  *   deliver · deliver once · deliver together n1 · deliver|drop|duplicate|hold|release|postpone <which>
  *   settle · run 3000                   deliver all messages; print only outcomes. `run` also advances time
  *   say n3@2 → n1 RequestVote last=5@1 [disk=4] [cluster=9]
- *   propose n1 3 [bytes=100] · read n1 [by lease] [as=1]
+ *   propose n1 3 [forwarded] [bytes=100] · read n1 [by lease] [as=1]
  *   change n1 add-voter|add-learner|promote|demote|remove n4 [expected=3] [health=ignored]
  *   change n1 replace n1,n4 [learners=n5]
  *   joint n1                            deliver messages until n1 has a joint configuration in its log
@@ -24,6 +24,7 @@
  *   cut n1→n2 [n2→n1 …] · isolate n1 · block n1→n2 · heal [n1→n2 …]
  *   report n1 down to n2                a hint for fast failover, whether or not n1 is down
  *   recover                             heal all faults, and check that a write succeeds
+ *   recover without n1 [n2 …]           the same, but these nodes and their messages in flight are lost for good
  *   show [n1]
  *
  * `<which>` is a link such as `n1→n2` (`*` for any node), then a message type, then `first`, `last` or a number.

@@ -23,10 +23,12 @@ const force: Command = (context, { words: [id] }) => {
 
 /** Commands that send a request to a node. */
 export const requests: Commands = {
-  propose: (context, { options, words: [id, count = "1"] }) => {
+  propose: (context, { options, words: [id, ...rest] }) => {
     const node = liveNode(context, id)
     const bytes = Notation.parseNumber(options.get("bytes") ?? "0")
-    const proposal = Requests.proposal(context.cluster, node, Notation.parseNumber(count), bytes)
+    const count = rest.find((word) => word !== "forwarded") ?? "1"
+    const create = rest.includes("forwarded") ? Requests.forwarded : Requests.proposal
+    const proposal = create(context.cluster, node, Notation.parseNumber(count), bytes)
     EngineCluster.take(context.cluster, node, [proposal])
   },
   read: (context, { options, words: [id, ...mode] }) => {

@@ -77,6 +77,5 @@ export const time: Commands = {
   run: (context, { words: [milliseconds] }) =>
     quietly(context, () => advance(context, Notation.parseTime(milliseconds), () => deliverAll(context))),
   joint: (context, { words: [id] }) => quietly(context, () => deliverUntilJoint(context, liveNode(context, id))),
-  recover: (context) =>
-    quietly(context, () => Healing.checkRecovery(context.cluster, [...context.cluster.nodes.values()]))
+  recover: (context, { words: [, ...lost] }) => quietly(context, () => Healing.checkSurvivors(context.cluster, lost))
 }
