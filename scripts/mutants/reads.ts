@@ -5,8 +5,8 @@ export const reads: ReadonlyArray<Row> = [
   {
     name: "read-before-the-own-term-commits",
     file: "raft/ReadIndex.ts",
-    find: "Math.max(commit, role.since)",
-    replace: "commit",
+    find: "Math.max(CommitNotice.lastAcknowledgeable(state), state.role.since)",
+    replace: "CommitNotice.lastAcknowledgeable(state)",
     removes: "never returns a read index below the first entry of its term"
   },
   {

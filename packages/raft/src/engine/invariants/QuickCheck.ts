@@ -10,7 +10,7 @@ import type { Index } from "../data/LogPosition.ts"
 import type { Output, ReadReady, Resolved, Send } from "../data/Output.ts"
 import * as Progress from "../data/Progress.ts"
 import { isLeader, type Leader, type State, type Waiter } from "../data/State.ts"
-import { sparesSuccessors } from "./StepInvariants.ts"
+import { sparesSuccessors, vouchesSafely } from "./StepInvariants.ts"
 
 /** `true` if the step satisfies all invariants, given that `before` did. `false` if it needs the full check. */
 export const passes = (before: State, after: State, outputs: ReadonlyArray<Output>): boolean =>
@@ -77,6 +77,7 @@ const areOutputsValid = (before: State, after: State, outputs: ReadonlyArray<Out
         break
       case "Send":
         if (!maySend(after.durability, output) || !sparesSuccessors(after, output)) return false
+        if (!vouchesSafely(after, output)) return false
         break
       case "Apply":
         if (output.from !== handed + 1 || output.to < output.from) return false

@@ -5,12 +5,14 @@ import * as Log from "../data/Log.ts"
 import * as LogPosition from "../data/LogPosition.ts"
 import { epochOf } from "../data/LogPosition.ts"
 import * as Membership from "../data/membership/Membership.ts"
+import { isNotice } from "../data/Message.ts"
 import type { Output } from "../data/Output.ts"
 import * as Progress from "../data/Progress.ts"
 import * as Quorum from "../data/Quorum.ts"
 import { isLeader, type State, type Waiter } from "../data/State.ts"
 import * as Heartbeat from "../rules/election/Heartbeat.ts"
 import * as Successor from "../rules/election/Successor.ts"
+import * as CommitNotice from "../rules/replication/CommitNotice.ts"
 import * as LogRepair from "../rules/replication/LogRepair.ts"
 import type { InvariantSet } from "./StateInvariants.ts"
 
@@ -155,6 +157,16 @@ const isVetoed = ({ after, before: { log, role }, inputs }: Step): boolean => {
   )
 }
 
+/** Whether a message is no notice, or its entry is committed once the receiver has stored it, and reads cover it. */
+export const vouchesSafely = (state: State, { message, to }: Of<"Send">): boolean => {
+  if (message._tag !== "AppendEntries" || !isNotice(message) || message.previous.index <= state.commit) return true
+  const { commit, durability, id, log, term } = state
+  const { previous } = message
+  return isLeader(state) && previous.term === term && previous.index <= durability.durable
+    && Log.membershipIndex(log) <= commit && Quorum.isMajority(Log.membership(log), [id, to])
+    && previous.index <= CommitNotice.lastAcknowledgeable(state)
+}
+
 /** The invariants of every step, keyed by name. */
 export const ofStep: InvariantSet<Step> = {
   "the term and the commit, dispatched and applied indexes never decrease": ({ after, before }) =>
@@ -233,6 +245,8 @@ export const ofStep: InvariantSet<Step> = {
     )
     return before.term < after.term || (held >= after.commit && Log.termAt(log, after.commit) === after.term)
   },
+  "a leader vouches only for a durable entry of its term, to a voter that completes a quorum, and records it": (step) =>
+    all(step, "Send", (output) => vouchesSafely(step.after, output)),
   "a repair ends only when the durable log is as up to date as before the loss": ({ after, before }) => {
     if (before.lost === undefined || after.lost !== undefined) return true
     const { durability: { durable }, log } = after

@@ -89,7 +89,8 @@ export const everyKind = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => 
   const changing = Entries.concat([Entries.membership(11, 4, joint), Entries.commands(12, 4, [Uint8Array.of(9)])])
   const runs = [{ start: 1, term: 1 }, { start: 7, term: 3 }]
   const position = { term: large, index: large }
-  const heartbeat = { previous: { term: 0, index: 0 }, last: 0, runs: [], memberships: [], commit: 0, sequence: 0 }
+  const heartbeat = { previous: { term: 0, index: 0 }, last: 0, runs: [], memberships: [], commit: 0, sequence: 1 }
+  const commitNotice = { ...heartbeat, previous: { term: 4, index: 9 }, last: 9, commit: 8, sequence: 0 }
   return [
     envelope({ _tag: "RequestPreVote", from, term: large, last: position, round: 4_294_967_295 }),
     envelope({ _tag: "PreVoteReply", from, term: 0, round: 0, granted: false }),
@@ -98,6 +99,7 @@ export const everyKind = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => 
     envelope({ _tag: "TimeoutNow", from, term: 5, last: { term: 5, index: large } }),
     envelope({ _tag: "VoteReply", from, term: 5, granted: true }),
     envelope({ _tag: "AppendEntries", from, term: 1, ...heartbeat }),
+    envelope({ _tag: "AppendEntries", from, term: 4, ...commitNotice }),
     appendEntries(from, 4, two),
     appendEntries(from, 5, changing),
     appendEntries(from, 6, Entries.withhold(changing)),
