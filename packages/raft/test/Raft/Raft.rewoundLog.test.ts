@@ -1,0 +1,137 @@
+/** Tests the change streams and the outbox IDs of nodes whose volumes are put back to older copies. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Logger, Option, Schema, Stream } from "effect"
+import { MemoryStorage, Outbox, type Raft, Replicated } from "effect-raft"
+import { Storage } from "effect-raft/Storage"
+import { Transport } from "effect-raft/Transport"
+
+const Mails = Outbox.schema(Schema.String)
+
+class Orders extends Replicated.Service<Orders>()("test/Orders", {
+  state: Schema.Struct({ mails: Mails }),
+  commands: { Add: Replicated.command({ success: Schema.Int }) },
+  queries: {}
+}) {
+  static readonly layer = Orders.toLayer(
+    { mails: Outbox.empty(Mails) },
+    {
+      Add: (state) => {
+        const mails = Outbox.add(state.mails, "mail")
+        return [{ mails }, mails.lastId]
+      }
+    }
+  )
+}
+
+const add = Orders.use((orders) => orders.Add())
+
+type Cluster = TestCluster.ScenarioCluster<Orders>
+
+/** `restart` restarts all nodes. With `"older"`, they get the volumes that they had after the first command. */
+const scenario = <E>(
+  nodes: number,
+  program: (cluster: Cluster, restart: (volumes?: "older") => Effect.Effect<void>) => Effect.Effect<void, E>
+) => {
+  const volumes = new Map<string, MemoryStorage.MemoryDisk>()
+  const node = (options: Raft.Options) => {
+    const disk = volumes.getOrInsertComputed(options.id, MemoryStorage.makeDisk)
+    return Layer.provide(Orders.layer(options), Layer.effect(Storage, MemoryStorage.make(disk)))
+  }
+  return TestCluster.scenario(
+    node,
+    Effect.fn(function*(cluster) {
+      assert.strictEqual(yield* cluster.leader.run(add), 1)
+      yield* Effect.sleep("5 seconds")
+      const copies = [...volumes].map(([id, disk]) =>
+        [id, {
+          ...disk,
+          slabs: [...disk.slabs],
+          files: new Map(disk.files),
+          scratch: undefined,
+          isOpen: false
+        }] as const
+      )
+      const restart = Effect.fnUntraced(function*(which?: "older") {
+        for (const [id, disk] of volumes) {
+          yield* cluster.node(id).kill
+          MemoryStorage.letGo(disk)
+        }
+        if (which === "older") { for (const [id, copy] of copies) volumes.set(id, copy) }
+        for (const [id] of copies) yield* cluster.start(id)
+      })
+      yield* program(cluster, restart)
+    }),
+    { nodes, startDate: "2027-01-01" }
+  ).pipe(Effect.provide(Logger.layer([])))
+}
+
+/** Applies ten commands, and returns the cursor of the last one. */
+const advance = Effect.gen(function*() {
+  const ids = yield* Effect.replicateEffect(add, 10)
+  const isLast = (change: Replicated.Change<typeof Orders>) => change._tag === "Applied" && change.reply === ids.at(-1)
+  return Option.getOrThrow(yield* Stream.runLast(Stream.takeUntil(Replicated.changes(Orders), isLast))).at
+})
+
+const firstAfter = (after: Replicated.Cursor) =>
+  Stream.runHead(Replicated.changes(Orders, { after })).pipe(
+    Effect.map((change): string => Option.getOrThrow(change)._tag),
+    Effect.timeoutOrElse({ duration: "20 seconds", orElse: () => Effect.succeed("nothing") })
+  )
+
+it.effect.each([1, 3])(
+  "the outbox of %i nodes reuses no ID",
+  (nodes) =>
+    scenario(
+      nodes,
+      Effect.fn(function*(cluster, restart) {
+        const ids = [yield* cluster.leader.run(add)]
+        for (const volumes of [undefined, "older"] as const) {
+          yield* restart(volumes)
+          ids.push(yield* cluster.leader.run(add), yield* cluster.leader.run(add))
+        }
+        const [first, second = 0, , third = 0] = ids
+        assert.deepStrictEqual(ids, [2, second, second + 1, third, third + 1])
+        assert.isAbove(second, first ?? 0)
+        assert.isAbove(third, second + 1)
+      })
+    )
+)
+
+it.effect.each([
+  { nodes: 1, restarts: 0 },
+  { nodes: 1, restarts: 1 },
+  { nodes: 1, restarts: 3 },
+  { nodes: 3, restarts: 1 }
+])(
+  "a leader of $nodes answers Missed to a cursor from $restarts terms after the copy",
+  ({ nodes, restarts }) =>
+    scenario(
+      nodes,
+      Effect.fn(function*(cluster, restart) {
+        for (let count = 0; count < restarts; count++) yield* Effect.andThen(restart(), cluster.leader.run(add))
+        const cursor = yield* cluster.leader.run(advance)
+        assert.strictEqual(yield* cluster.leader.run(firstAfter(cursor)), "nothing")
+        yield* restart("older")
+        assert.strictEqual(yield* cluster.leader.run(firstAfter(cursor)), "Missed")
+        const members = [{ id: "n1", address: "n1" }]
+        const transport = Layer.succeed(Transport, { join: cluster.network.join })
+        const client = Layer.provide(Replicated.client([Orders], { members }), transport)
+        assert.strictEqual(yield* Effect.provide(firstAfter(cursor), client), "Missed")
+      })
+    )
+)
+
+it.effect("every member answers Missed to a cursor of a later term, once its log has grown past it", () =>
+  scenario(
+    3,
+    Effect.fn(function*(cluster, restart) {
+      for (let count = 0; count < 3; count++) yield* Effect.andThen(restart(), cluster.leader.run(add))
+      const cursor = yield* cluster.leader.run(advance)
+      yield* restart("older")
+      // The cursor could come from a successor of this leader.
+      assert.strictEqual(yield* cluster.leader.run(firstAfter(cursor)), "nothing")
+      yield* cluster.leader.run(Effect.replicateEffect(add, cursor.index))
+      for (const id of ["n1", "n2", "n3"]) assert.strictEqual(yield* cluster.node(id).run(firstAfter(cursor)), "Missed")
+    })
+  ))
