@@ -245,6 +245,21 @@ describe("bounds", () => {
       assert.deepStrictEqual(received, [[1, 3], [2, 4]])
     }))
 
+  it.effect("a node that stops is reported down after its last message, unless it is isolated", () =>
+    Effect.gen(function*() {
+      const network = MemoryNetwork.make({ delay: [10, 10] })
+      const events: Array<string> = []
+      const onPeerDown = (peer: string) => void events.push(`${peer} is down`)
+      const b = yield* network.join({ ...self("b"), onPeerDown }, ({ message }) => void events.push(message._tag))
+      yield* b.setMembers(["a", "c"].map((id) => ({ id, address: id })))
+
+      yield* Effect.scoped(Effect.map(network.join(self("a"), () => {}), (a) => a.send("b", vote("a", 1))))
+      yield* Effect.scoped(Effect.andThen(network.join(self("c"), () => {}), network.isolate("c")))
+      yield* settle
+
+      assert.deepStrictEqual(events, ["VoteReply", "a is down"])
+    }))
+
   it.effect("two clusters may use the same node IDs", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make()
