@@ -12,13 +12,15 @@ import {
 import * as FollowerStatus from "../../src/engine/data/FollowerStatus.ts"
 import {
   accepted,
+  append,
   campaigning,
   flushed,
   granted,
   leading,
   membership,
   node,
-  receiveMessage
+  receiveMessage,
+  step
 } from "../fixtures/Nodes.ts"
 
 export const follower = node({ terms: [1, 1, 1], commit: 1 })
@@ -197,6 +199,31 @@ const restore = (index: number): Output.RestoreSnapshot => ({
   after: 1
 })
 
+/** The leader with an uncommitted second entry, which is not durable yet. */
+const writing = step(leader, { _tag: "Propose", now: leader.now, batch: 1, count: 1 })[0]
+const stored = flushed(writing)[0]
+
+const vouching = (state: State.State): State.State => ({
+  ...state,
+  role: { ...role(state, "Leader"), vouched: [{ index: 2, at: state.now }] }
+})
+
+/** A step that only sends a commit notice for the second entry. */
+const noticing = (state: State.State, to = "n2", term = 1): Broken => [state, state, [
+  { _tag: "Send", to, message: { ...append("n1", 1, [2, term]), sequence: 0 }, after: 0 }
+]]
+
+/** A restarted node whose pre-vote n2 has rejected. */
+const vetoed: State.State = {
+  ...follower,
+  role: { _tag: "PreCandidate", round: 1, granted: ["n1", "n3"], refused: [{ from: "n2", at: 0 }] }
+}
+
+/** A leader whose first entry is on its way to n2. n3 is a witness. */
+const besideWitness = leading({
+  membership: { ...same, members: same.members.map((each) => each.id === "n3" ? { ...each, isWitness: true } : each) }
+})
+
 /** For each step invariant, steps that violate only that invariant. */
 export const brokenSteps: Readonly<Record<string, ReadonlyArray<Broken>>> = {
   "the term and the commit, dispatched and applied indexes never decrease": [
@@ -321,6 +348,12 @@ export const brokenSteps: Readonly<Record<string, ReadonlyArray<Broken>>> = {
     [follower, receiving(4), [chunk(2)]],
     [receiving(0), receiving(4), [chunk(0), chunk(4)]]
   ],
+  "a restarted node that still defers starts no election whose pre-vote an electable voter has rejected": [
+    [vetoed, vetoed, [granting({ ...preCandidate, from: "n1" })]]
+  ],
+  "a member that cannot lead receives an uncommitted entry only after every electable follower that keeps up": [
+    [besideWitness, besideWitness, [send("n3", append("n1", 1, [0, 0], [1]))]]
+  ],
   "a node under repair grants no votes": [
     [
       damaged,
@@ -331,6 +364,12 @@ export const brokenSteps: Readonly<Record<string, ReadonlyArray<Broken>>> = {
     [damaged, damaged, [
       granting({ _tag: "PreVoteReply", from: "n1", term: damaged.term, round: 1, granted: true })
     ]]
+  ],
+  "a leader vouches only for a durable entry of its term, to a voter that completes a quorum, and records it": [
+    noticing(vouching(writing)),
+    noticing(vouching(stored), "n4"),
+    noticing(vouching(stored), "n2", 0),
+    noticing(stored)
   ],
   "a repair ends only when the durable log is as up to date as before the loss": [
     [damaged, follower, []],

@@ -35,6 +35,17 @@ describe("the explanation of a missing leader", () => {
     ])
   })
 
+  it("names the voter for which a restarted node waits", () => {
+    const [preCandidate] = timer(node({ terms: [1] }))
+    const round = preCandidate.role._tag === "PreCandidate" ? preCandidate.role.round : 0
+    const reply = { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: false } as const
+
+    assert.include(
+      Explain.explain(receiveMessage(preCandidate, reply)[0]).reasons,
+      "n1 has restarted, and lets n2 start an election first, because n2 may have a longer log"
+    )
+  })
+
   it("reports that a node is waiting to be added, is not a voter or has no known leader", () => {
     assert.match(Explain.explain(node({ voters: [] })).reasons[0] ?? "", /is waiting to be added/)
     assert.match(Explain.explain(node({ voters: ["n2", "n3"] })).reasons[0] ?? "", /is not a voter/)
@@ -292,5 +303,17 @@ describe("the progress of a node that has been added", () => {
     assert.strictEqual(Explain.explain(contacted).catchUp, "n1 is receiving the log from n2, and has 0 entries")
     assert.isUndefined(Explain.explain({ ...contacted, now: empty.now + empty.settings.electionTimeout }).catchUp)
     assert.isUndefined(Explain.explain({ ...contacted, log: node().log }).catchUp)
+  })
+})
+
+describe("the explanation of an entry that is held back from a witness", () => {
+  it("names the follower that must store it first, until that follower is reported down", () => {
+    const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id, ...(id === "n3" && { isWitness: true }) }))
+    const leader = leading({ membership: Membership.make(members) })
+    const [alone] = step(leader, { _tag: "Timer", now: leader.now, peerDown: "n2" })
+    const waits = (state: State.State) => Explain.explain(state).reasons.filter((each) => each.includes("cannot lead"))
+
+    assert.deepStrictEqual(waits(leader), ["n3 cannot lead, so it receives entry 1 only after n2"])
+    assert.isEmpty(waits(alone))
   })
 })

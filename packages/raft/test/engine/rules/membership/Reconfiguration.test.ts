@@ -243,14 +243,8 @@ describe("the next leader", () => {
   const elected = (): State.State => {
     const [preCandidate] = timer(recovered())
     if (preCandidate.role._tag !== "PreCandidate") return preCandidate
-    const { round } = preCandidate.role
-    const [candidate] = receiveMessage(preCandidate, {
-      _tag: "PreVoteReply",
-      from: "n2",
-      term: 1,
-      round,
-      granted: true
-    })
+    const reply = { _tag: "PreVoteReply", term: 1, round: preCandidate.role.round, granted: true } as const
+    const candidate = ["n2", "n3"].reduce((state, from) => receiveMessage(state, { ...reply, from })[0], preCandidate)
     return receiveMessage(flushed(candidate)[0], { _tag: "VoteReply", from: "n2", term: 2, granted: true })[0]
   }
 
