@@ -17,11 +17,11 @@ export const notices: ReadonlyArray<Row> = [
     removes: "vouches only if two nodes form a quorum"
   },
   {
-    name: "vouches-during-a-membership-change",
+    name: "vouches-before-the-own-term-commits",
     file: "raft/CommitNotice.ts",
     find: "Math.max(role.since, Log.membershipIndex(log))",
-    replace: "role.since",
-    removes: "vouches only under a committed membership"
+    replace: "Log.membershipIndex(log)",
+    removes: "vouches only after it has committed an entry of its term"
   },
   {
     name: "vouches-to-a-learner",
