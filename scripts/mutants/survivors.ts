@@ -91,8 +91,7 @@ export const survivors: ReadonlyArray<Row> = [
     file: "raft/PreVoteVeto.ts",
     find: "2 * (high + lastRank * perRank)",
     replace: "2 * high",
-    removes: "extends the veto for a voter with a low priority",
-    test: "packages/raft/test/Raft/Raft.olderVolumes.test.ts"
+    removes: "extends the veto for a voter with a low priority"
   },
   {
     name: "witness-has-a-veto",

@@ -22,3 +22,21 @@ it.effect("a witness with parts rejects the commands of each service because it 
       assert.strictEqual((yield* Effect.flip(witness.run(acquire)))._tag, "NotLeader")
       assert.include((yield* Effect.flip(witness.run(create))).message, "this node is not the leader")
     }), { members: { n3: { isWitness: true } } }))
+
+it.effect("a follower that missed packets beside a witness has every acknowledged row after the leader dies", () =>
+  TestCluster.scenario(node, (cluster) =>
+    Effect.gen(function*() {
+      const insert = Effect.flatMap(SqlClient.SqlClient, (sql) => sql`INSERT INTO t VALUES (1)`)
+      yield* cluster.network.change({ delay: [5, 5] })
+      yield* cluster.leader.run(Effect.flatMap(SqlClient.SqlClient, (sql) => sql`CREATE TABLE t (n)`))
+      yield* cluster.node("n1").run(insert)
+      let acknowledged = 1
+
+      yield* cluster.network.cut("n1", "n2")
+      const writes = Effect.forever(Effect.map(insert, () => acknowledged++))
+      yield* cluster.node("n1").run(Effect.timeoutOption(writes, "100 millis"))
+      yield* Effect.andThen(cluster.node("n1").isolate, cluster.node("n1").kill)
+
+      const rows = yield* cluster.leader.run(Effect.flatMap(SqlClient.SqlClient, (sql) => sql`SELECT n FROM t`))
+      assert.isAtLeast(rows.length, acknowledged)
+    }), { members: { n1: { priority: 3 }, n3: { isWitness: true } } }))
