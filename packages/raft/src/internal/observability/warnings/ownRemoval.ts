@@ -10,6 +10,7 @@ import type { ChangeNotifier } from "../../commands/changes/changeNotifier.ts"
 export class OwnRemoval implements Removal {
   isRemoved = false
   readonly next: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.pending))
+  private isReported = false
   private pending = Deferred.makeUnsafe<void>()
   private readonly manager: MembershipManager | undefined
   private readonly feed: ChangeNotifier | undefined
@@ -22,14 +23,21 @@ export class OwnRemoval implements Removal {
   /** Returns the warning, once for each removal. */
   onIteration(state: State): Effect.Effect<void> | undefined {
     const isOut = this.isOut(state)
-    if (isOut === this.isRemoved) return undefined
-    this.isRemoved = isOut
+    this.setRemoved(isOut && state.leader === undefined)
+    if (isOut === this.isReported) return undefined
+    this.isReported = isOut
     this.feed?.setRemoved(isOut)
     if (!isOut) return undefined
+    return Effect.logWarning(`${state.id} was removed from the cluster. Unless you are adding it again, stop it`)
+  }
+
+  private setRemoved(isCutOff: boolean): void {
+    const isNew = isCutOff && !this.isRemoved
+    this.isRemoved = isCutOff
+    if (!isNew) return
     const { pending } = this
     this.pending = Deferred.makeUnsafe()
     Deferred.doneUnsafe(pending, Effect.void)
-    return Effect.logWarning(`${state.id} was removed from the cluster. Unless you are adding it again, stop it`)
   }
 
   /** After a snapshot, the log may not show this node as a former member. A peer has then sent the `successors`. */
