@@ -96,7 +96,7 @@ it.effect("stores no address at which another node, or none, responds", () =>
 
 it.effect("does not inherit a predecessor's address at which it does not respond", () =>
   Effect.gen(function*() {
-    const nodes = yield* TestNodes.make()
+    const nodes = yield* TestNodes.make({ allowsQuorumBootstrap: true })
     yield* nodes.stop("n3")
     yield* nodes.start("n3-0000000a")
     yield* TestClock.adjust("10 seconds")
@@ -106,7 +106,7 @@ it.effect("does not inherit a predecessor's address at which it does not respond
 
 it.effect("replaces a silent predecessor, and records why", () =>
   Effect.gen(function*() {
-    const [nodes, id] = [yield* TestNodes.make(), "n3-0000000a"]
+    const [nodes, id] = [yield* TestNodes.make({ allowsQuorumBootstrap: true }), "n3-0000000a"]
     yield* nodes.stop("n3")
     yield* nodes.start(id)
     yield* TestClock.adjust("10 seconds")

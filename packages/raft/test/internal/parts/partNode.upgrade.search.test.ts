@@ -5,6 +5,7 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Part from "effect-raft/Part"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
+import { QuorumBootstrap } from "effect-raft/shared/QuorumBootstrap"
 import * as Text from "effect-raft/shared/Text"
 import { StateMachine } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
@@ -222,7 +223,7 @@ it.effect.each([false, true])(
       const bootstrap = { members: [member("n1"), member("n2"), { ...member("n3"), ...isWitness && { isWitness } }] }
       const node: MixedCluster.NodeOf = (disk, { id }) =>
         kinds[id === "n3" ? "typed" : "unprefixed"](disk, { id, bootstrap })
-      const { get } = yield* MixedCluster.make({ node })
+      const { get } = yield* Effect.provideService(MixedCluster.make({ node }), QuorumBootstrap, !isWitness)
       yield* Effect.andThen(run(get("n1").words.propose("a")), TestClock.adjust(2000))
       const [first, third] = [yield* get("n1").raft.status, yield* get("n3").raft.status]
       assert.strictEqual(third.last === first.last, isWitness)
