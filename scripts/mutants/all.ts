@@ -8,10 +8,12 @@ import { durability } from "./durability.ts"
 import { elections } from "./elections.ts"
 import { erasure } from "./erasure.ts"
 import { exactlyOnce } from "./exactlyOnce.ts"
+import { history } from "./history.ts"
 import { identity } from "./identity.ts"
 import { machineDisks } from "./machineDisks.ts"
 import { memberships } from "./memberships.ts"
 import { locate, type Mutant } from "./Mutant.ts"
+import { notices } from "./notices.ts"
 import { outcomes } from "./outcomes.ts"
 import { parts } from "./parts.ts"
 import { reads } from "./reads.ts"
@@ -30,16 +32,20 @@ import { sqlObservability } from "./sqlObservability.ts"
 import { sqlStorage } from "./sqlStorage.ts"
 import { states } from "./states.ts"
 import { stores } from "./stores.ts"
+import { survivors } from "./survivors.ts"
 import { timeEdits } from "./timeEdits.ts"
 import { work } from "./work.ts"
 
 export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "../.."), [
   ...elections,
   ...replication,
+  ...survivors,
   ...reads,
+  ...notices,
   ...memberships,
   ...autoMembership,
   ...identity,
+  ...history,
   ...settings,
   ...exactlyOnce,
   ...outcomes,
