@@ -53,6 +53,8 @@ export interface RunningSubject {
   readonly processes: ReadonlyArray<number>
   /** The workloads that the subject cannot run. It has no figures for them. */
   readonly lacks?: ReadonlyArray<string>
+  /** Whether it runs machine code from the start. A warm-up by count then takes a tenth of the calls. */
+  readonly isCompiled?: true
   /** Observes the subject after the last burst. The subjects are observed concurrently, so they idle equally long. */
   readonly whileIdle?: () => Promise<Measured>
   /** Takes further measurements, while the other subjects idle. */
@@ -101,7 +103,8 @@ const canRun = ({ lacks = [] }: RunningSubject, { work }: Stage): boolean => !la
 const warmUp = async (run: typeof burst, subjects: ReadonlyArray<RunningSubject>, stage: Stage & WarmUp.Length) => {
   for (const [at, subject] of subjects.entries()) {
     if (!canRun(subject, stage)) continue
-    const isWarm = await WarmUp.run(stage, (milliseconds) => run(subject, stage, String(milliseconds)))
+    const calls = (stage.calls ?? 0) / (subject.isCompiled ? 10 : 1)
+    const isWarm = await WarmUp.run({ ...stage, calls }, (milliseconds) => run(subject, stage, String(milliseconds)))
     if (!isWarm) console.error(`The rate of subject ${at + 1} was not steady after the warm-up of ${nameOf(stage)}.`)
   }
 }

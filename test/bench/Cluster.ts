@@ -157,11 +157,22 @@ export const use = async <A>(launch: Launch, body: (cluster: Cluster) => Promise
   }
 }
 
-/** Starts a new cluster whose callers run in the leader's process. */
+const followerPrefix = "follower-"
+
+/** The name of a workload whose callers run in a follower's process. Only effect-raft has them. */
+export const onFollower = (work: string): string => `${followerPrefix}${work}`
+
+/** The workload that a node runs, without its location. */
+export const withoutLocation = (work: string): string => work.replace(followerPrefix, "")
+
+/** Starts a new cluster whose callers run in the leader's process, except for those `onFollower`. */
 export const enter = <A>(launch: Launch, body: (subject: RunningSubject, cluster: Cluster) => Promise<A>): Promise<A> =>
   use(launch, async (cluster) => {
     const leader = await cluster.startAndAwaitLeader()
-    return body({ request: (line) => cluster.request(leader, line), processes: cluster.processes }, cluster)
+    const follower = leader === "1" ? "2" : "1"
+    const request = (line: string) =>
+      cluster.request(line.startsWith(followerPrefix) ? follower : leader, withoutLocation(line))
+    return body({ request, processes: cluster.processes }, cluster)
   })
 
 /** Runs a new cluster until it has printed `count` lines, and stops it. */

@@ -1,5 +1,6 @@
 /** Verifies that a SQL subject has stored each acknowledged write exactly once. */
 import type { RunningSubject } from "./Bursts.ts"
+import { withoutLocation } from "./Cluster.ts"
 import type { Load } from "./nodes/Load.ts"
 
 /** For each workload, queries that must return its number of calls. */
@@ -25,7 +26,7 @@ export const after = async <A>(
   const request = async (line: string, work: string) => {
     const output = await subject.request(line, work)
     const { all }: Load = JSON.parse(output)
-    const kind = work === "remote-orders" ? "orders" : work
+    const kind = work === "remote-orders" ? "orders" : withoutLocation(work)
     acknowledged.set(kind, (acknowledged.get(kind) ?? 0) + all)
     return output
   }

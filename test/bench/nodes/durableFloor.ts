@@ -12,7 +12,7 @@ import { once } from "node:events"
 import { constants, fsyncSync, openSync, writeFileSync, writeSync } from "node:fs"
 import { connect, createServer, type Socket } from "node:net"
 import { join } from "node:path"
-import { untilListening } from "../Readiness.ts"
+import { setTimeout as sleep } from "node:timers/promises"
 import * as BurstRunner from "./BurstRunner.ts"
 
 const [id = "", directory = "", portList = "", bytes = ""] = process.argv.slice(2)
@@ -42,6 +42,7 @@ const append = openLog()
 
 const follow = (leader: Socket): void => {
   let partial = 0
+  leader.write("!")
   leader.on("data", (data: Buffer) => {
     append(data)
     const commands = Math.floor((partial + data.length) / commandBytes)
@@ -50,11 +51,18 @@ const follow = (leader: Socket): void => {
   })
 }
 
+/** Waits for the follower's greeting, because a relay accepts connections before the follower listens. */
 const dial = async (port: number): Promise<Socket> => {
-  await untilListening(port)
-  const socket = connect({ host, port, noDelay: true })
-  await once(socket, "connect")
-  return socket
+  for (let tries = 0; tries < 300; tries++) {
+    const socket = connect({ host, port, noDelay: true })
+    const isGreeted = await Promise.race([
+      once(socket, "data").then(() => true),
+      once(socket, "close").then(() => false)
+    ]).catch(() => false)
+    if (isGreeted) return socket
+    await sleep(100)
+  }
+  throw new Error(`no follower listens on port ${port}`)
 }
 
 /** Returns the call that writes one command. The commands of one turn of the event loop form a batch. */
@@ -86,5 +94,7 @@ if (id === "1") {
   const write = lead(await Promise.all(ports.slice(1).map(dial)))
   await Effect.runPromise(Effect.andThen(BurstRunner.signalReady, BurstRunner.serve({ write })))
 } else {
-  createServer({ noDelay: true }, follow).listen(ports[Number(id) - 1], host)
+  // See `Relay.ts`.
+  const port = Number(process.env["BENCH_LISTEN"]?.split(":")[1] ?? ports[Number(id) - 1])
+  createServer({ noDelay: true }, follow).listen(port, host)
 }

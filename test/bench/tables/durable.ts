@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
-import * as Cluster from "../Cluster.ts"
 import * as LogCheck from "../LogCheck.ts"
 import type { Load } from "../nodes/Load.ts"
 import * as Peers from "../Peers.ts"
@@ -45,7 +44,7 @@ const peer = (roundTrip: number, name: string, title: string, settings: string):
   enter: ({ flags }, body) =>
     Relay.enterWith(roundTrip)(
       (nodeArgs) => ({ program: Peers.programOf(name), args: [...nodeArgs, flags["bytes"] ?? ""] }),
-      body
+      (subject) => body({ ...subject, isCompiled: true })
     )
 })
 
@@ -68,14 +67,17 @@ const enterOurs = (roundTrip: number): Bursts.Enter => ({ flags, nodes }, body) 
     }
   )
 
-const floor: Subject = {
+export const floor = (roundTrip: number): Subject => ({
   name: "bare Node.js",
   settings: "the floor: three processes that only send the commands, write them to a zero-filled file with `O_DSYNC` "
     + "and acknowledge them; the same callers as effect-raft's",
   isFloor: true,
   enter: ({ flags, nodes }, body) =>
-    Cluster.enter((nodeArgs) => node(join(nodes, "durableFloor.ts"), [...nodeArgs, flags["bytes"] ?? ""]), body)
-}
+    Relay.enterWith(roundTrip)(
+      (nodeArgs) => node(join(nodes, "durableFloor.ts"), [...nodeArgs, flags["bytes"] ?? ""]),
+      body
+    )
+})
 
 /** Measures raw fsync latency, the lower bound for every subject. */
 const measureDisk = async (): Promise<Measured> => {
@@ -129,7 +131,7 @@ export const durable: Table = {
   plan,
   contestants: [
     ...raftLibraries(0),
-    floor,
+    floor(0),
     { name: "raw disk", settings: "sequential 128 B appends, each fsynced", measure: measureDisk }
   ]
 }
