@@ -43,6 +43,16 @@ const optimistic = (transport: Transport["Service"]): Transport["Service"] =>
     }
   })
 
+/** A transport that reports the sender of each acknowledgement as down, so that a witness never waits for it. */
+const impatient = (transport: Transport["Service"]): Transport["Service"] =>
+  Transport.of({
+    join: (self, receive) =>
+      transport.join(self, (envelope, incarnation) => {
+        receive(envelope, incarnation)
+        if (envelope.message._tag === "AppendReply") self.onPeerDown?.(envelope.message.from)
+      })
+  })
+
 export const broken: Readonly<Record<string, Variant>> = {
   "fsync is skipped": { onDisk: (disk) => void (disk.syncs = () => false) },
   "snapshots are not fsynced": {
@@ -83,6 +93,7 @@ export const broken: Readonly<Record<string, Variant>> = {
       : envelope
   ),
   "the leader commits without a quorum": { transport: optimistic },
+  "a witness gets ahead of the follower": { transport: impatient },
   "leases ignore the wall clock": { onClock: (clock) => void (clock.isWallTruthful = false) },
   "clock drift exceeds its bound": { onClock: (clock) => void (clock.exaggeration = 40) },
   "all reads are stale reads": {
@@ -137,6 +148,7 @@ export const knownSeeds: Readonly<Record<string, number>> = {
   "snapshots are not fsynced": 5,
   "the codec corrupts the last log position in vote requests": 2,
   "followers ignore their lease promise": 2,
+  "a witness gets ahead of the follower": 7,
   "leases ignore the wall clock": 4,
   "clock drift exceeds its bound": 1,
   "Unknown is reported as NotLeader": 6,

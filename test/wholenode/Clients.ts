@@ -109,7 +109,8 @@ export const client = Effect.fnUntraced(function*(machines: Machines, clients: C
     // A quarter of the requests use a short timeout, after which their outcome stays unknown.
     const hasFullTimeout = (yield* Random.nextIntBetween(0, 3)) > 0
     const timeout = hasFullTimeout ? undefined : yield* Random.nextIntBetween(50, 500)
-    const exit = yield* record(clients, name, action, perform(machines, node, action, roll > 5, timeout))
+    const isLease = roll > 5 && machines.plan.settings.leases === 1
+    const exit = yield* record(clients, name, action, perform(machines, node, action, isLease, timeout))
     leader = Exit.isSuccess(exit) ? leader : leaderHint(exit.cause)
     if (Exit.isSuccess(exit) && action._tag === "Add") leader = node?.id
     yield* Effect.sleep(yield* Random.nextIntBetween(1, Exit.isSuccess(exit) ? 25 : 80))
@@ -117,7 +118,7 @@ export const client = Effect.fnUntraced(function*(machines: Machines, clients: C
 })
 
 /**
- * Sends lease reads to the leader until it rejects one, to catch a deposed leader that still serves reads. The timeout
+ * Sends reads to the leader until it rejects one, to catch a deposed leader that still serves reads. The timeout
  * is short because only a read that starts after a newer write can expose a stale result.
  */
 export const reader = Effect.fnUntraced(function*(machines: Machines, clients: Clients, name: string) {
@@ -127,7 +128,12 @@ export const reader = Effect.fnUntraced(function*(machines: Machines, clients: C
     pinned ??= (yield* machines.leader)?.id
     const node = machines.nodes.get(pinned ?? "")
     const action: WordLists.Action = { _tag: "Read", key }
-    const exit = yield* record(clients, name, action, perform(machines, node, action, true, 100))
+    const exit = yield* record(
+      clients,
+      name,
+      action,
+      perform(machines, node, action, machines.plan.settings.leases === 1, 100)
+    )
     if (Exit.isFailure(exit) && Cause.squash(exit.cause) !== timedOut) pinned = undefined
     yield* Effect.sleep(yield* Random.nextIntBetween(1, 50))
   }

@@ -126,6 +126,8 @@ const onNode = (machines: Machines, fault: Plan.Fault, id: string) => {
   switch (kind) {
     case "crash":
       return during(fault, machines.crash(id, amount), machines.start(id))
+    case "lose":
+      return machines.lose(id)
     case "kill":
       return during(fault, Effect.andThen(yieldTimes(amount), machines.kill(id)), machines.start(id))
     case "stop":
@@ -163,7 +165,8 @@ const inject = Effect.fnUntraced(function*(machines: Machines, fault: Plan.Fault
     return yield* during(fault, down, Effect.forEach(machines.ids, (id) => machines.start(id)))
   }
   const leader = (yield* machines.leader)?.id ?? machines.ids[0] ?? ""
-  const targets = on.map((id) => id === "leader" ? leader : id)
+  const follower = machines.ids.find((id) => id !== leader) ?? leader
+  const targets = on.map((id) => id === "leader" ? leader : id === "follower" ? follower : id)
   if (networkKinds.has(kind)) return yield* onNetwork(machines, fault, targets)
   return yield* onNode(machines, fault, targets[0] ?? leader)
 })

@@ -66,9 +66,7 @@ export class Machines {
       releases: [{ layer: (options) => this.#node(options) }],
       ids: initialMembers,
       spares: Plan.spares(settings),
-      traits: Object.fromEntries(
-        initialMembers.map((id) => [id, Plan.isWitness(settings, id) ? { isWitness: true } : {}])
-      ),
+      traits: Object.fromEntries(initialMembers.map((id) => [id, Plan.traitsOf(settings, id)])),
       config: {
         electionTimeout,
         requestTimeout: settings.request,
@@ -226,6 +224,14 @@ export class Machines {
     return Effect.uninterruptible(
       Effect.tap(this.kill(id), () => Effect.sync(() => this.machine(id).disk.powerLoss()))
     )
+  }
+
+  /** Cuts the power for good. */
+  lose(id: string) {
+    return Effect.suspend(() => {
+      this.#markLost(this.machine(id))
+      return this.powerLoss(id)
+    })
   }
 
   /** Cuts the power after this many disk calls, or after a timeout. */

@@ -6,7 +6,7 @@
  *     at 1200 crash leader 4 for 700
  *     at 2100 cut n1,n2 0 for 300
  *
- * A fault line has the start time in milliseconds, the kind, the targets, an amount and the duration. `kinds` documents
+ * A target is a node, `leader`, or `follower`, the first other node. A fault line has the start time in milliseconds, the kind, the targets, an amount and the duration. `kinds` documents
  * each amount. A generated plan uses only some kinds, at varying rates, because many concurrent faults mask bugs that a
  * few would expose. It never exceeds the faults that the protocol tolerates.
  */
@@ -28,6 +28,8 @@ export const kinds = {
   crash: 12,
   /** Cuts the power of all machines simultaneously. */
   blackout: 0,
+  /** Cuts the machine's power for good. Only the plans of `drawLoss` have it. */
+  lose: 0,
   /** Kills the process after this many scheduler steps. Its unsynced writes survive. */
   kill: 20,
   /** Shuts the process down gracefully. */
@@ -94,6 +96,10 @@ export interface Settings {
   readonly forwards: number
   /** 1 if the last initial member is a witness. */
   readonly witnesses: number
+  /** 1 if the last initial member has priority 0. */
+  readonly passive: number
+  /** 1 if clients use lease reads. The leader then vouches for no entry with a commit notice. */
+  readonly leases: number
 }
 
 export interface Plan {
@@ -102,7 +108,7 @@ export interface Plan {
 }
 
 const isKind = (word: string): word is Kind => Object.hasOwn(kinds, word)
-const all = Object.keys(kinds).filter(isKind)
+const all = Object.keys(kinds).filter(isKind).filter((kind) => kind !== "lose")
 
 /** These faults expose the most bugs, so they are chosen more often. */
 const frequent: ReadonlySet<Kind> = new Set(["crash", "blackout", "partition", "suspend", "snapshot"])
@@ -151,6 +157,10 @@ const idsOf = (from: number, count: number): ReadonlyArray<string> =>
 export const initialMembers = ({ nodes }: Settings): ReadonlyArray<string> => idsOf(1, nodes)
 export const isWitness = (settings: Settings, id: string): boolean =>
   settings.witnesses === 1 && id === initialMembers(settings).at(-1)
+export const traitsOf = (settings: Settings, id: string): { readonly isWitness?: true; readonly priority?: 0 } => {
+  if (isWitness(settings, id)) return { isWitness: true }
+  return settings.passive === 1 && id === initialMembers(settings).at(-1) ? { priority: 0 } : {}
+}
 export const spares = ({ nodes, spares }: Settings): ReadonlyArray<string> => idsOf(nodes + 1, spares)
 
 /**
@@ -165,7 +175,7 @@ const tolerable = (chosen: ReadonlyArray<Kind>, random: SeededRandom): ReadonlyA
     : chosen.filter((kind) => kind !== "change")
 }
 
-export const draw = (seed: number): Plan => {
+const drawFaults = (seed: number): Plan => {
   const random = new SeededRandom(seed)
   const share = random.pick(0.1, 0.2, 0.35)
   const some = tolerable(all.filter((kind) => random.happens(share + (frequent.has(kind) ? 0.2 : 0))), random)
@@ -186,7 +196,9 @@ export const draw = (seed: number): Plan => {
     request: random.pick(300, 800, 2000),
     forwards: seed % 2,
     // No witness with corruption: entries held only by a witness and a lost disk would be unrecoverable.
-    witnesses: isDamaged || seed % 3 > 0 ? 0 : 1
+    witnesses: isDamaged || seed % 3 > 0 ? 0 : 1,
+    passive: 0,
+    leases: seed % 4 === 1 ? 0 : 1
   }
   const gap = random.pick(150, 400, 1000)
   const drifting = random.happens(0.7) ? initialMembers(settings) : []
@@ -203,6 +215,40 @@ export const draw = (seed: number): Plan => {
   }
   return { settings, faults }
 }
+
+/**
+ * A plan in which one of three machines is lost for good, usually the leader, while the follower lags. The third member
+ * usually cannot lead. The follower is less than an election timeout behind, so the survivors must elect a leader that
+ * has every acknowledged command.
+ */
+export const drawLoss = (seed: number): Plan => {
+  const random = new SeededRandom(seed)
+  const third = random.pick("witness", "witness", "passive", "full")
+  const at = random.between(2500, 3000)
+  const lag = random.between(0, 200)
+  const settings: Settings = {
+    ...drawFaults(seed).settings,
+    nodes: 3,
+    spares: 0,
+    clients: random.between(2, 4),
+    until: at + 1000,
+    latency: random.pick(0, 1, 4),
+    forwards: 1,
+    witnesses: third === "witness" ? 1 : 0,
+    passive: third === "passive" ? 1 : 0,
+    leases: 0
+  }
+  const faults: ReadonlyArray<Fault> = [
+    { at: 1200, kind: "transfer", on: [random.pick("n1", "n2")], amount: 0, duration: 0 },
+    { at: at - 800, kind: "slow", on: ["follower"], amount: random.between(0, 15), duration: 800 },
+    { at: at - lag, kind: "cut", on: random.shuffled(["leader", "follower"]), amount: 0, duration: lag + 20 },
+    { at, kind: "lose", on: [random.pick("leader", "leader", "leader", "follower")], amount: 0, duration: 0 }
+  ]
+  return { settings, faults }
+}
+
+/** The plan of a seed. One in eight loses a machine. */
+export const draw = (seed: number): Plan => seed % 8 === 7 ? drawLoss(seed) : drawFaults(seed)
 
 export const print = ({ faults, settings }: Plan): string =>
   [
@@ -241,7 +287,9 @@ export const parse = (text: string): Plan => {
     chunk: setting("chunk"),
     request: setting("request"),
     forwards: setting("forwards", 0),
-    witnesses: setting("witnesses", 0)
+    witnesses: setting("witnesses", 0),
+    passive: setting("passive", 0),
+    leases: setting("leases", 1)
   }
   const faults = lines.map((line): Fault => {
     const [, at, kind = "", on = "", amount, , duration] = line.split(" ")

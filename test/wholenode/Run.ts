@@ -127,7 +127,8 @@ const maxSleepers = 8
 /** Checks for timers, file handles and temporary files that leak after the last request. */
 const leaks = Effect.fnUntraced(function*(machines: Machines) {
   for (const id of machines.ids) {
-    const { disk } = machines.machine(id)
+    const { disk, isLost } = machines.machine(id)
+    if (isLost) continue
     const process = machines.host(id)?.process
     const sleepers = process === undefined ? 0 : yield* process.sleepers
     if (sleepers > maxSleepers) return `${id} is idle but has ${sleepers} timers`

@@ -8,7 +8,7 @@
  * - All nodes apply the same entry at an index, and no later leader writes a different one there.
  */
 import { Effect } from "effect"
-import { Log, type LogPosition, type State } from "effect-raft/engine"
+import { Log, type LogPosition, Message, type State } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
 import type { Loaded, Storage, StorageError, StorageWrite } from "effect-raft/Storage"
@@ -42,7 +42,7 @@ const describe = ({ hardState: { term, votedFor }, log, snapshot }: State.Recove
 export class Monitor {
   readonly violations: Array<string> = []
   /** The number of checks by kind. */
-  readonly checked = { messages: 0, writes: 0, entries: 0, applied: 0, diskOpens: 0 }
+  readonly checked = { messages: 0, writes: 0, entries: 0, applied: 0, diskOpens: 0, vouchingNotices: 0 }
   /** The quorum size. */
   quorum = 2
   /** Nodes that store no commands. */
@@ -93,11 +93,20 @@ export class Monitor {
         return this.#promises(from, `entries up to ${message.match}`, log.last >= message.match)
       case "AppendEntries":
       case "InstallSnapshot": {
+        if (message._tag === "AppendEntries") this.#checkNotice(from, message, log)
         const leader = this.#leaders.get(message.term) ?? from
         this.#leaders.set(message.term, leader)
         if (leader !== from) this.report(`${leader} and ${from} were both leader in term ${message.term}`)
       }
     }
+  }
+
+  /** A notice for an uncommitted entry promises that the leader has stored that entry. */
+  #checkNotice(from: string, message: Message.AppendEntries, log: Log.Log): void {
+    const { commit, previous } = message
+    if (!Message.isNotice(message) || previous.index <= commit) return
+    this.checked.vouchingNotices++
+    this.#promises(from, `entry ${previous.index} in a notice`, Log.holds(log, previous))
   }
 
   #promises(id: string, what: string, holds: boolean): void {

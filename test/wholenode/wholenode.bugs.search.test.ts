@@ -7,6 +7,7 @@ import { correct, type Variant } from "./Variant.ts"
 
 /** The plan for a planted bug: its targeted plan if it has one, otherwise a random plan. */
 const planFor = (name: string, seed: number): Plan.Plan => {
+  if (name === "a witness gets ahead of the follower") return Plan.drawLoss(seed)
   const lines = targetedFaults[name]
   if (lines === undefined) return Plan.draw(seed)
   const usual =

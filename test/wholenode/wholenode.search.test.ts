@@ -35,6 +35,15 @@ describe("whole nodes under injected faults", () => {
     }
   )
 
+  it("elect a leader with every acknowledged command after a machine is lost, and commit on notices", () => {
+    const reports = Seeds.several(30, 60, 2).map((seed) => run(Plan.drawLoss(seed)))
+    for (const report of reports) {
+      if (isViolation(report)) assert.fail(`${report.verdict}: ${describeFailure(report)}`)
+      assert.strictEqual(report.checked["disksLost"], 1)
+      assert.isAbove(report.checked["vouchingNotices"] ?? 0, 0)
+    }
+  })
+
   // The log fits in one segment, because opening another reads it, and that failure stops the leader too early.
   it.each(Seeds.several(2, 20))("stay safe while a leader cannot read what a member needs, seed %i", (seed) => {
     const report = run(Plan.parse(`
