@@ -35,7 +35,7 @@ it.live(
         })
         yield* Workload.progress(clients, 20)
 
-        // The machine dies, so the entries that are on their way to the follower do not arrive.
+        // The machine dies, so the entries that are in flight to the follower do not arrive.
         yield* links.cut([leader.id], [follower.id])
         yield* cluster.stop(leader.id, "SIGKILL")
         yield* Workload.progress(clients, 10)

@@ -219,7 +219,7 @@ const vetoed: State.State = {
   role: { _tag: "PreCandidate", round: 1, granted: ["n1", "n3"], refused: [{ from: "n2", at: 0 }] }
 }
 
-/** A leader whose first entry is on its way to n2. n3 is a witness. */
+/** A leader whose first entry is in flight to n2. n3 is a witness. */
 const besideWitness = leading({
   membership: { ...same, members: same.members.map((each) => each.id === "n3" ? { ...each, isWitness: true } : each) }
 })
