@@ -1,4 +1,4 @@
-/** Tests the IDs of an outbox while the members of the previous release and of this version take turns as the leader. */
+/** Tests the IDs of an outbox while the previous release and this version take turns as the leader. */
 import * as Simulation from "@effect-raft/testing/Simulation"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Logger } from "effect"

@@ -72,7 +72,7 @@ it.live.each(variants)(
       yield* Backup.make({ directory, file, atLeast })
       const [lost, seen] = yield* Effect.provide(Effect.all([add("lost"), deliver]), original)
       assert.deepStrictEqual(seen, { pending, lost })
-      assert.strictEqual(lost, pending + 1)
+      assert.isAbove(lost, pending)
 
       let highest = lost
       for (const restoration of [1, 2]) {

@@ -43,7 +43,7 @@ const scenario = <E>(
     Effect.fn(function*(cluster) {
       assert.strictEqual(yield* cluster.leader.run(add), 1)
       yield* Effect.sleep("5 seconds")
-      const copies = [...volumes].map(([id, disk]) =>
+      const copies = [...volumes].map(([id, disk]): [string, MemoryStorage.MemoryDisk] =>
         [id, {
           ...disk,
           slabs: [...disk.slabs],
@@ -69,8 +69,11 @@ const scenario = <E>(
 /** Applies ten commands, and returns the cursor of the last one. */
 const advance = Effect.gen(function*() {
   const ids = yield* Effect.replicateEffect(add, 10)
-  const isLast = (change: Replicated.Change<typeof Orders>) => change._tag === "Applied" && change.reply === ids.at(-1)
-  return Option.getOrThrow(yield* Stream.runLast(Stream.takeUntil(Replicated.changes(Orders), isLast))).at
+  const changes = Stream.takeUntil(
+    Replicated.changes(Orders),
+    (each) => each._tag === "Applied" && each.reply === ids.at(-1)
+  )
+  return Option.getOrThrow(yield* Stream.runLast(changes)).at
 })
 
 const firstAfter = (after: Replicated.Cursor) =>
