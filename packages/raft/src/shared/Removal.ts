@@ -3,7 +3,7 @@ import type * as Effect from "effect/Effect"
 import * as Attachment from "../internal/primitives/attachment.ts"
 
 /**
- * The removal of a node from its cluster. It counts once the node has also lost its leader, so that linearizable reads
+ * The removal of a node from its cluster. It begins when the node has also lost its leader, so that linearizable reads
  * fail. The node may be added again.
  *
  * @category models

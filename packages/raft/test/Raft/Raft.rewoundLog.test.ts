@@ -43,15 +43,13 @@ const scenario = <E>(
     Effect.fn(function*(cluster) {
       assert.strictEqual(yield* cluster.leader.run(add), 1)
       yield* Effect.sleep("5 seconds")
-      const copies = [...volumes].map(([id, disk]): [string, MemoryStorage.MemoryDisk] =>
-        [id, {
-          ...disk,
-          slabs: [...disk.slabs],
-          files: new Map(disk.files),
-          scratch: undefined,
-          isOpen: false
-        }] as const
-      )
+      const copies = [...volumes].map(([id, disk]): [string, MemoryStorage.MemoryDisk] => [id, {
+        ...disk,
+        slabs: [...disk.slabs],
+        files: new Map(disk.files),
+        scratch: undefined,
+        isOpen: false
+      }])
       const restart = Effect.fnUntraced(function*(which?: "older") {
         for (const [id, disk] of volumes) {
           yield* cluster.node(id).kill

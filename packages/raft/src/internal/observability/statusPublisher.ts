@@ -9,7 +9,6 @@ import type { MembershipManager } from "../../shared/MembershipManager.ts"
 import type { Removal } from "../../shared/Removal.ts"
 import type { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
-import type { ChangeNotifier } from "../commands/changes/changeNotifier.ts"
 import type { Contacts } from "../driver/peers/contacts.ts"
 import type { EventHistory } from "./history/eventHistory.ts"
 import type { LeaderHistory } from "./history/leaderHistory.ts"
@@ -19,7 +18,7 @@ import * as RecoveryStart from "./status/recoveryStart.ts"
 import * as Status from "./status/status.ts"
 import type { NodeSpans } from "./tracing/nodeSpans.ts"
 import * as LocalHealth from "./warnings/localHealth.ts"
-import { OwnRemoval } from "./warnings/ownRemoval.ts"
+import { type Feed, OwnRemoval } from "./warnings/ownRemoval.ts"
 import { UnreachableMembers } from "./warnings/unreachableMembers.ts"
 
 export interface StatusPublisher {
@@ -41,7 +40,7 @@ export interface Options extends Omit<Metrics.Options, "status" | "watch"> {
     readonly machine: StateMachine["Service"]
     readonly typed?: Pick<Status.Status, "outboxes"> | undefined
   }
-  readonly feed: ChangeNotifier | undefined
+  readonly feed: Feed | undefined
   readonly contacts: Contacts
   readonly manager: MembershipManager | undefined
 }

@@ -5,7 +5,11 @@ import type { State } from "../../../engine/data/State.ts"
 import { isRemoved, wasRemoved } from "../../../engine/rules/membership/Reconfiguration.ts"
 import type { MembershipManager } from "../../../shared/MembershipManager.ts"
 import type { Removal } from "../../../shared/Removal.ts"
-import type { ChangeNotifier } from "../../commands/changes/changeNotifier.ts"
+
+/** The source of the node's watches and change streams. */
+export interface Feed {
+  readonly setRemoved: (isRemoved: boolean) => void
+}
 
 export class OwnRemoval implements Removal {
   isRemoved = false
@@ -13,9 +17,9 @@ export class OwnRemoval implements Removal {
   private isReported = false
   private pending = Deferred.makeUnsafe<void>()
   private readonly manager: MembershipManager | undefined
-  private readonly feed: ChangeNotifier | undefined
+  private readonly feed: Feed | undefined
 
-  constructor(manager?: MembershipManager, feed?: ChangeNotifier) {
+  constructor(manager?: MembershipManager, feed?: Feed) {
     this.manager = manager
     this.feed = feed
   }
