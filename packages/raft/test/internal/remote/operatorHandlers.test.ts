@@ -21,6 +21,7 @@ const make = Effect.fnUntraced(function*(allowsChanges: boolean, rewrite = (requ
   const snapshot = { ...last, membership: Membership.none, size: 1, checksum: 0 }
   const functions: OperatorHandlers.NodeFunctions = {
     status: Effect.never,
+    lastAcknowledgeable: () => 0,
     peers: note("peers", [])(),
     explain: note("explain", { state: "", log, reasons: [], members: [] }),
     summary: note("summary", { id: "n1", term: 1, last, commit: 1, membership: Membership.none })(),
