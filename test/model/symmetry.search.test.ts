@@ -68,7 +68,7 @@ const models: Readonly<Record<string, Small>> = {
 }
 
 const limitsOf = ({ allowance, readers = "leaders", wishes = [] }: Small): Transitions.Limits => {
-  const none = { timeouts: 0, heartbeats: 0, losses: 0, repetitions: 0, proposals: 0, reads: 0 }
+  const none = { timeouts: 0, heartbeats: 0, losses: 0, repetitions: 0, proposals: 0, forwarded: 0, reads: 0 }
   const others = { maxTerm: 9, maxFlights: 99, isOrdered: true, keepsSpent: false }
   return {
     allowance: { ...none, leaseReads: 0, hints: 0, crashes: 0, damages: 0, wipes: 0, ...allowance },

@@ -226,7 +226,7 @@ export class Machines {
     )
   }
 
-  /** Cuts the power for good. */
+  /** Cuts the power permanently. */
   lose(id: string) {
     return Effect.suspend(() => {
       this.#markLost(this.machine(id))

@@ -6,7 +6,9 @@
  *     at 1200 crash leader 4 for 700
  *     at 2100 cut n1,n2 0 for 300
  *
- * A target is a node, `leader`, or `follower`, the first other node. A fault line has the start time in milliseconds, the kind, the targets, an amount and the duration. `kinds` documents
+ * A target is a node's ID, `leader`, or `follower`, which is the first node that does not lead.
+ *
+ * A fault line has the start time in milliseconds, the kind, the targets, an amount and the duration. `kinds` documents
  * each amount. A generated plan uses only some kinds, at varying rates, because many concurrent faults mask bugs that a
  * few would expose. It never exceeds the faults that the protocol tolerates.
  */
@@ -28,7 +30,7 @@ export const kinds = {
   crash: 12,
   /** Cuts the power of all machines simultaneously. */
   blackout: 0,
-  /** Cuts the machine's power for good. Only the plans of `drawLoss` have it. */
+  /** Cuts the machine's power permanently. Only the plans of `drawLoss` have it. */
   lose: 0,
   /** Kills the process after this many scheduler steps. Its unsynced writes survive. */
   kill: 20,
@@ -217,7 +219,7 @@ const drawFaults = (seed: number): Plan => {
 }
 
 /**
- * A plan in which one of three machines is lost for good, usually the leader, while the follower lags. The third member
+ * A plan that loses one of three machines permanently, usually the leader, while the follower lags. The third member
  * usually cannot lead. The follower is less than an election timeout behind, so the survivors must elect a leader that
  * has every acknowledged command.
  */

@@ -1,4 +1,4 @@
-/** Callers on the leader and on a follower, with the round trip of nearby availability zones between the servers of every subject. */
+/** Callers on the leader and on a follower, with the round trip of nearby availability zones between the servers. */
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
 import * as Relay from "../Relay.ts"

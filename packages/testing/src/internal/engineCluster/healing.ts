@@ -132,7 +132,7 @@ export const checkRecovery = (cluster: EngineCluster.Cluster, all: Nodes): void 
 }
 
 /**
- * Stops the `lost` nodes for good, drops their messages in flight, and runs `checkRecovery` on the survivors. Their
+ * Stops the `lost` nodes permanently, drops their messages in flight, and runs `checkRecovery` on the survivors. Their
  * leader must have the payload of every entry that any node has committed, even if only a follower did, on a notice.
  */
 export const checkSurvivors = (cluster: EngineCluster.Cluster, lost: ReadonlyArray<string>): void => {

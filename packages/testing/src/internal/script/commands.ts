@@ -24,7 +24,7 @@
  *   cut n1→n2 [n2→n1 …] · isolate n1 · block n1→n2 · heal [n1→n2 …]
  *   report n1 down to n2                a hint for fast failover, whether or not n1 is down
  *   recover                             heal all faults, and check that a write succeeds
- *   recover without n1 [n2 …]           the same, but these nodes and their messages in flight are lost for good
+ *   recover without n1 [n2 …]           the same, but these nodes and their messages in flight stay lost
  *   show [n1]
  *
  * `<which>` is a link such as `n1→n2` (`*` for any node), then a message type, then `first`, `last` or a number.
