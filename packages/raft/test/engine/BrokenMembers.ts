@@ -87,7 +87,12 @@ export const engines: ReadonlyArray<Broken> = [
   {
     bug: "treats a corrupted log as complete",
     reduce: forgetsDamage,
-    where: Configurations.damagedDisk,
+    // The search starts after the corruption, which it would otherwise reach only beyond its bound.
+    where: {
+      ...Configurations.damagedDisk,
+      setup: [...Configurations.damagedDisk.setup, "crash n3", "damage n3 from 2", "restart n3"],
+      allowance: { timeouts: 3 }
+    },
     violation: /committed/
   },
   {
