@@ -25,8 +25,21 @@ it("the record of another term, or of an epoch with the same number, does not co
 
 it("a wrong clock neither lowers the floor nor makes an ID unsafe", () => {
   const after = (date: number) => IdFloor.record(["effect-raft/ids 2/0 3000000"], { ...cluster, origin: 3 }, date)
-  assert.strictEqual(nextId(after(0)), 3_000_001)
-  assert.isTrue(Number.isSafeInteger(nextId(after(2 ** 47))))
+  assert.isAbove(nextId(after(0)), 3_000_000)
+  const highest = after(2 ** 47)
+  for (const agreed of [highest, IdFloor.record(highest, cluster, 0)]) {
+    assert.isTrue(Number.isSafeInteger(nextId(agreed)))
+  }
+})
+
+it("after a clock that was a year ahead, two terms that start from one copy of the log get distant floors", () => {
+  const today = Date.UTC(2027, 0)
+  const copy = IdFloor.record([], cluster, Date.UTC(2028, 0))
+  const [lost, restored] = [1000, 9000].map((delay) =>
+    nextId(IdFloor.record(copy, { ...cluster, term: 2 }, today + delay))
+  )
+  assert.isAbove(Math.min(lost!, restored!) - nextId(copy), 1e9)
+  assert.isAbove(Math.abs(restored! - lost!), 1e6)
 })
 
 it("a leader logs a missing floor at once in each term, and with the agreed date in a date entry", () => {
