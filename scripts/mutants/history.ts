@@ -22,35 +22,43 @@ export const history: ReadonlyArray<Row> = [
     test: rewoundLog
   },
   {
-    name: "leader-waits-for-a-lost-cursor",
-    file: "raft/lostCursor.ts",
-    find: "term === state.term || ",
-    replace: "",
-    removes: "answers Missed to a cursor of the leader's term that its log lacks",
+    name: "member-waits-for-a-lost-cursor",
+    file: "raft/changeStream.ts",
+    find: "recent.verified(after)",
+    replace: "after",
+    removes: "answers Missed to a cursor that the log lacks after a linearizable read",
     test: rewoundLog
   },
   {
-    name: "sole-voter-waits-for-a-later-term",
-    file: "raft/lostCursor.ts",
-    find: "isSoleVoter(Log.membership(state.log), state.id)",
-    replace: "false",
-    removes: "answers Missed on a sole voter to a cursor of a later term",
+    name: "poll-waits-for-a-lost-cursor",
+    file: "raft/longPollHandler.ts",
+    find: "cursor.verify()",
+    replace: "cursor.advance()",
+    removes: "answers Missed to a client's cursor that the log lacks after a linearizable read",
     test: rewoundLog
   },
   {
-    name: "leader-rejects-its-successors-cursor",
-    file: "raft/lostCursor.ts",
-    find: "term === state.term",
-    replace: "term >= state.term",
+    name: "lagging-member-rejects-a-cursor",
+    file: "raft/changeStream.ts",
+    find: "Effect.flatMap(caughtUp, ",
+    replace: "Effect.flatMap(Effect.void, ",
     removes: "waits for a cursor that may come from a later leader",
     test: rewoundLog
   },
   {
     name: "regrown-log-skips-changes",
     file: "raft/changeBuffer.ts",
-    find: "termIn(batch, index)) !== term",
-    replace: "termIn(batch, index)) > term",
+    find: "cursor.term !== term",
+    replace: "cursor.term < term",
     removes: "answers Missed to a cursor whose term is later than that of its entry",
+    test: rewoundLog
+  },
+  {
+    name: "repeated-term-skips-changes",
+    file: "raft/changeBuffer.ts",
+    find: "cursor.mark !== mark",
+    replace: "false",
+    removes: "answers Missed to a cursor from a lost term that the cluster has repeated",
     test: rewoundLog
   },
   {

@@ -1,8 +1,8 @@
 /** Tests the change streams and the outbox IDs of nodes whose volumes are put back to older copies. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Option, Schema, Stream } from "effect"
-import { MemoryStorage, Outbox, type Raft, Replicated } from "effect-raft"
+import { Effect, Fiber, Layer, Logger, Option, Schema, Stream } from "effect"
+import { MemoryStorage, Outbox, Raft, Replicated } from "effect-raft"
 import { Storage } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 
@@ -99,40 +99,69 @@ it.effect.each([1, 3])(
     )
 )
 
+/** The first change after a cursor on each member, and for a client of each member. */
+const firstEverywhere = Effect.fnUntraced(function*(cluster: Cluster, nodes: number, cursor: Replicated.Cursor) {
+  const transport = Layer.succeed(Transport, { join: cluster.network.join })
+  const streams = ["n1", "n2", "n3"].slice(0, nodes).flatMap((id) => {
+    const client = Layer.provide(Replicated.client([Orders], { members: [{ id, address: id }] }), transport)
+    return [cluster.node(id).run(firstAfter(cursor)), Effect.provide(firstAfter(cursor), client)]
+  })
+  return [...new Set(yield* Effect.all(streams, { concurrency: "unbounded" }))]
+})
+
 it.effect.each([
-  { nodes: 1, restarts: 0 },
-  { nodes: 1, restarts: 1 },
-  { nodes: 1, restarts: 3 },
-  { nodes: 3, restarts: 1 }
+  { nodes: 1, restarts: 0, commands: 0 },
+  { nodes: 1, restarts: 3, commands: 0 },
+  { nodes: 1, restarts: 1, commands: 30 },
+  { nodes: 3, restarts: 1, commands: 0 },
+  { nodes: 3, restarts: 3, commands: 0 },
+  { nodes: 3, restarts: 1, commands: 30 },
+  { nodes: 3, restarts: 3, commands: 30 }
 ])(
-  "a leader of $nodes answers Missed to a cursor from $restarts terms after the copy",
-  ({ nodes, restarts }) =>
+  "$nodes nodes answer Missed to a cursor from $restarts terms after the copy, after $commands new commands",
+  ({ commands, nodes, restarts }) =>
     scenario(
       nodes,
       Effect.fn(function*(cluster, restart) {
         for (let count = 0; count < restarts; count++) yield* Effect.andThen(restart(), cluster.leader.run(add))
         const cursor = yield* cluster.leader.run(advance)
-        assert.strictEqual(yield* cluster.leader.run(firstAfter(cursor)), "nothing")
+        assert.deepStrictEqual(yield* firstEverywhere(cluster, nodes, cursor), ["nothing"])
         yield* restart("older")
-        assert.strictEqual(yield* cluster.leader.run(firstAfter(cursor)), "Missed")
-        const members = [{ id: "n1", address: "n1" }]
-        const transport = Layer.succeed(Transport, { join: cluster.network.join })
-        const client = Layer.provide(Replicated.client([Orders], { members }), transport)
-        assert.strictEqual(yield* Effect.provide(firstAfter(cursor), client), "Missed")
+        yield* cluster.leader.run(Effect.replicateEffect(add, commands))
+        assert.deepStrictEqual(yield* firstEverywhere(cluster, nodes, cursor), ["Missed"])
+        // Only the mark tells a repeated term from the lost one.
+        if (commands > 0 && restarts === 1) return
+        const { index, origin, term } = cursor
+        assert.deepStrictEqual(yield* firstEverywhere(cluster, nodes, { origin, term, index }), ["Missed"])
       })
     )
 )
 
-it.effect("every member answers Missed to a cursor of a later term, once its log has grown past it", () =>
+it.effect("a correct cursor resumes on every member after restarts, with or without its mark", () =>
   scenario(
     3,
     Effect.fn(function*(cluster, restart) {
-      for (let count = 0; count < 3; count++) yield* Effect.andThen(restart(), cluster.leader.run(add))
-      const cursor = yield* cluster.leader.run(advance)
-      yield* restart("older")
-      // The cursor could come from a successor of this leader.
-      assert.strictEqual(yield* cluster.leader.run(firstAfter(cursor)), "nothing")
-      yield* cluster.leader.run(Effect.replicateEffect(add, cursor.index))
-      for (const id of ["n1", "n2", "n3"]) assert.strictEqual(yield* cluster.node(id).run(firstAfter(cursor)), "Missed")
+      const { mark, ...cursor } = yield* cluster.leader.run(advance)
+      assert(mark !== undefined)
+      for (let count = 0; count < 2; count++) yield* Effect.andThen(restart(), cluster.leader.run(add))
+      for (const after of [cursor, { ...cursor, mark }]) {
+        assert.deepStrictEqual(yield* firstEverywhere(cluster, 3, after), ["Applied"])
+      }
+    })
+  ))
+
+it.effect("a partitioned leader waits for a cursor from its successor", () =>
+  scenario(
+    3,
+    Effect.fn(function*(cluster) {
+      const { id } = yield* cluster.leader.run(Raft.Raft.use(({ status }) => status))
+      yield* cluster.node(id).isolate
+      const other = cluster.node(id === "n1" ? "n2" : "n1")
+      yield* Effect.sleep("10 seconds")
+      const cursor = yield* other.run(advance)
+      const first = yield* Effect.forkChild(cluster.node(id).run(firstAfter(cursor)))
+      yield* Effect.delay(other.run(add), "10 seconds")
+      yield* cluster.network.heal
+      assert.strictEqual(yield* Fiber.join(first), "Applied")
     })
   ))

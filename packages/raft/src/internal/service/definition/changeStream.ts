@@ -1,6 +1,7 @@
 /** The ordered change stream of one service, filtered from the changes of its node. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import type { Fatal, NotLeader } from "../../../RaftError.ts"
 import type { Cursor, Event } from "../../commands/changes/changeBuffer.ts"
@@ -52,6 +53,22 @@ export const next = (source: Source, after: Cursor | undefined): Effect.Effect<P
     const page = read(source, after)
     if (page.changes.length > 0) return Effect.succeed(page)
     return feed.stopped ?? feed.removal ?? Effect.flatMap(feed.changed(feed.version), () => next(source, page.at))
+  })
+
+/** The delay before a failed barrier is repeated, in milliseconds. */
+const retryInterval = 200
+
+/** Like `next`, but also detects a position that the cluster has lost. `barrier` is a linearizable read. */
+export const nextVerified = <E>(
+  source: Source,
+  after: Cursor | undefined,
+  barrier: Effect.Effect<void, E>
+): Effect.Effect<Page, Fatal | NotLeader> =>
+  Effect.suspend(() => {
+    const { recent } = source.feed
+    if (!recent.isAhead(after)) return next(source, after)
+    const caughtUp = Effect.orDie(Effect.retry(barrier, Schedule.spaced(retryInterval)))
+    return Effect.raceFirst(next(source, after), Effect.flatMap(caughtUp, () => next(source, recent.verified(after))))
   })
 
 /** Creates a stream of changes by fetching one page after another. */

@@ -118,6 +118,22 @@ describe("the change buffer", () => {
   }
   const at = (index: number, term = 1, origin = 0) => ({ origin, term, index })
 
+  it("compares a cursor's mark with the date at its entry, also at a snapshot and between commands", () => {
+    const buffer = new ChangeBuffer()
+    const dated = (index: number) => ({ index, offset: index * 100, floor: 0 })
+    const empty = { runs: [{ start: 1, term: 1 }], due: undefined, commands: PackedCommands.of([]), replies: [] }
+    const accepted = (index: number) =>
+      [100, 700, 900].filter((mark) => buffer.read({ ...at(index), mark }, 1)._tag === "Events")
+    buffer.restored({ term: 1, index: 5 }, dated(1))
+    for (const [index, date] of [[6, 1], [7, 7], [8, 7], [9, 9]] as const) {
+      buffer.add({ ...empty, first: index, last: index, date: dated(date), bytes: 0 })
+    }
+    assert.deepStrictEqual([5, 6, 7, 8, 9].map(accepted), [[100], [100], [700], [700], [900]])
+    // The session table can be ahead of the restored position.
+    buffer.restored({ term: 1, index: 8 }, dated(9))
+    assert.deepStrictEqual(accepted(8), [100, 700, 900])
+  })
+
   it("keeps the latest 4,096 changes, and at most 1,024 more", () => {
     const buffer = new ChangeBuffer()
     for (let index = 1; index <= 8000; index++) {

@@ -54,6 +54,14 @@ const make = (runQuery: (feed: ChangeNotifier) => unknown = () => 7, isLeaderles
 }
 
 describe("a member that serves watches", () => {
+  it.effect("judges a cursor that is ahead of it only after a read index", () =>
+    Effect.gen(function*() {
+      const request = { tell: "app/Counter", after: { origin: 0, term: 1, index: 9 }, wait: 0 }
+      const { options } = make(undefined, true)
+      options.feed.restored({ term: 1, index: 5 }, [])
+      assert.deepInclude(yield* LongPollHandler.one(options, request, 0), { not: "leader" })
+    }))
+
   it.effect("needs a read index only for a first result, or if the client has seen a newer state", () =>
     Effect.gen(function*() {
       const { watch } = make(undefined, true)
