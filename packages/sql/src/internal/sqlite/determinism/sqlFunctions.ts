@@ -19,7 +19,11 @@ class BuiltIn {
 
   call(name: string, args: ReadonlyArray<SQLInputValue>, bigints: boolean): SQLOutputValue {
     const sql = `SELECT ${name}(${args.map(() => "?").join()}) AS value`
-    const statement = this.#prepared.getOrInsertComputed(sql, () => this.#database.prepare(sql))
+    let statement = this.#prepared.get(sql)
+    if (statement === undefined) {
+      statement = this.#database.prepare(sql)
+      this.#prepared.set(sql, statement)
+    }
     statement.setReadBigInts(bigints)
     return statement.get(...args)?.["value"] ?? null
   }

@@ -107,7 +107,9 @@ export class SchemaCache {
   }
 
   table(name: string): TableFacts {
-    return this.#tables.getOrInsertComputed(name, () => this.#read(name))
+    const facts = this.#tables.get(name) ?? this.#read(name)
+    this.#tables.set(name, facts)
+    return facts
   }
 
   /** Returns the names of `tables` and of the views that may depend on them, in both original and lower case. */
@@ -126,7 +128,11 @@ export class SchemaCache {
     // Treat virtual tables as views, because some, such as `fts5vocab`, read other tables. Both kinds lack a root page.
     const query = "SELECT name, sql FROM sqlite_schema WHERE type IN ('view', 'table') AND rootpage = 0"
     for (const { name, sql } of this.#internal.rows(query)) {
-      for (const word of new Set(tokensOf(String(sql)).map(unquoted))) views.getOrInsert(word, []).push(String(name))
+      for (const word of new Set(tokensOf(String(sql)).map(unquoted))) {
+        const found = views.get(word) ?? []
+        views.set(word, found)
+        found.push(String(name))
+      }
     }
     return views
   }
