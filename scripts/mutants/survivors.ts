@@ -113,5 +113,12 @@ export const survivors: ReadonlyArray<Row> = [
     find: "if (this.links.passes(node.id, id)) other",
     replace: "if (false) other",
     removes: "reports a node that has left the network as down"
+  },
+  {
+    name: "priority-0-leader-counts-its-disk",
+    file: "raft/SuccessorsFirst.ts",
+    find: "(voter) => Membership.mayLead(",
+    replace: "(voter) => voter === id || Membership.mayLead(",
+    removes: "commits under a leader with priority 0 only what an electable voter has"
   }
 ]

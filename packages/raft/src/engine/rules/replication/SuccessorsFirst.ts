@@ -45,7 +45,10 @@ const successors = ({ log, now, role, settings }: State<Leader>): ReadonlyArray<
 export const awaitedFor = (state: State<Leader>, index: Index): ReadonlyArray<Progress.Progress> =>
   index <= state.commit ? [] : successors(state).filter(({ match }) => match < index)
 
-/** The last entry that is durable on some electable voter. Without a successor, that is normally the leader. */
+/**
+ * The last entry that is durable on some electable voter. Without a successor, that is normally the leader. A leader
+ * with priority 0 does not count: once it had stepped down, no voter with its entries would start an election.
+ */
 const lastStored = ({ durability, id, log, role }: State<Leader>): Index => {
   const membership = Log.membership(log)
   const electable = membership.voters.filter((voter) => Membership.mayLead(membership, voter))
