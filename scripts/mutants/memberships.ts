@@ -110,5 +110,26 @@ export const memberships: ReadonlyArray<Row> = [
     replace: "",
     removes: "replaces a stored address at startup only in a cluster of one member",
     test: "packages/node/test/internal/soleMember.test.ts"
+  },
+  {
+    name: "removed-learner-never-asks",
+    file: "raft/Election.ts",
+    find: "RemovalProbe.onTimeout(waiting)",
+    replace: "next(waiting)",
+    removes: "lets a member that starts no election learn of its removal"
+  },
+  {
+    name: "probe-can-be-granted",
+    file: "raft/RemovalProbe.ts",
+    find: "LogPosition.start",
+    replace: "Log.lastPosition(state.log)",
+    removes: "keeps a probe from delaying an election"
+  },
+  {
+    name: "probe-ignores-the-new-members",
+    file: "raft/Step.ts",
+    find: "RemovalProbe.onReply",
+    replace: "ignore",
+    removes: "probes the members that a rejection lists"
   }
 ]
