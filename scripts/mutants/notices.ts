@@ -123,5 +123,21 @@ export const notices: ReadonlyArray<Row> = [
     find: "commit >= first.last || term",
     replace: "commit > first.commit || term",
     removes: "makes a backup wait until the leader has committed its whole log"
+  },
+  {
+    name: "snapshot-lacks-a-vouched-entry",
+    file: "raft/awaitAcknowledged.ts",
+    find: "state.handed >= index",
+    replace: "true",
+    removes: "makes a leader's snapshot cover acknowledged commands",
+    test: "packages/raft/test/Raft/Raft.notices.test.ts"
+  },
+  {
+    name: "snapshot-waits-for-a-quorum",
+    file: "raft/awaitAcknowledged.ts",
+    find: " || !isLeader(state)",
+    replace: "",
+    removes: "takes a snapshot once the leader has stepped down",
+    test: "packages/raft/test/Raft/Raft.notices.test.ts"
   }
 ]

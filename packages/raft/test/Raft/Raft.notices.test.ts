@@ -86,6 +86,31 @@ describe("a command on a follower", () => {
 
       assert.strictEqual(yield* yield* TestNodes.result(leader.raft.read("count")), 2)
     }))
+
+  /** A follower has acknowledged a command, and the leader receives no acknowledgement until the network heals. */
+  const startAhead = Effect.gen(function*() {
+    const { caller, leader, nodes, roundTripsOn, third } = yield* start()
+    yield* nodes.network.cut(leader.id, third)
+    yield* Effect.forkChild(Effect.delay(nodes.network.cut(caller, leader.id), 1.5 * delay))
+    yield* roundTripsOn(caller)
+    const { commit: acknowledged } = yield* nodes.get(caller).raft.status
+    return { acknowledged, heal: nodes.network.heal, leader }
+  })
+
+  test("is in a snapshot of the leader that has not received its acknowledgement", () =>
+    Effect.gen(function*() {
+      const { acknowledged, heal, leader } = yield* startAhead
+      yield* Effect.forkChild(Effect.delay(heal, 5 * delay))
+
+      assert.strictEqual(yield* yield* TestNodes.result(leader.raft.snapshot), acknowledged)
+    }))
+
+  test("does not prevent a snapshot of a leader that has lost its quorum", () =>
+    Effect.gen(function*() {
+      const { acknowledged, leader } = yield* startAhead
+
+      assert.strictEqual(yield* yield* TestNodes.result(Effect.timeout(leader.raft.snapshot, 2000)), acknowledged - 1)
+    }))
 })
 
 describe("commit notices", () => {
