@@ -68,7 +68,8 @@ export const nextVerified = <E>(
     const { recent } = source.feed
     if (!recent.isAhead(after)) return next(source, after)
     const caughtUp = Effect.orDie(Effect.retry(barrier, Schedule.spaced(retryInterval)))
-    return Effect.raceFirst(next(source, after), Effect.flatMap(caughtUp, () => next(source, recent.verified(after))))
+    const ifLost = (at: Cursor) => at === after ? Effect.never : next(source, at)
+    return Effect.raceFirst(next(source, after), Effect.flatMap(caughtUp, () => ifLost(recent.verified(after))))
   })
 
 /** Creates a stream of changes by fetching one page after another. */
