@@ -22,7 +22,7 @@ const report = <A, E>(step: Effect.Effect<A, E>) =>
     onFailure: (cause) => console.log(String(Cause.squash(cause)))
   })
 
-const client = Replicated.clientHttp([Store], { urls: ["http://n1.invalid/raft"], requestTimeout: 300 })
+const client = Replicated.clientHttp([Store], { urls: ["http://n1.invalid/raft"], requestTimeout: 3000 })
 
 /** Runs a query to which the member responds with the JSON `result`. */
 const query = (name: "Get" | "Text", result: string) =>
