@@ -42,7 +42,8 @@ export const notices: ReadonlyArray<Row> = [
     file: "raft/CommitNotice.ts",
     find: " && !isOverdue(state)",
     replace: "",
-    removes: "stops vouching while a vouched entry is overdue"
+    removes: "stops vouching while a vouched entry is overdue",
+    test: "packages/raft/test/engine/rules/replication/CommitNotice.test.ts"
   },
   {
     name: "notice-commits-before-the-write",
@@ -84,7 +85,8 @@ export const notices: ReadonlyArray<Row> = [
     file: "raft/StaleReads.ts",
     find: "Math.min(confirmedAt, CommitNotice.completeUntil(state))",
     replace: "confirmedAt",
-    removes: "ages the leader's data while a vouched entry is uncommitted"
+    removes: "ages the leader's data while a vouched entry is uncommitted",
+    test: "packages/raft/test/engine/rules/replication/CommitNotice.test.ts"
   },
   {
     name: "follower-is-fresh-without-a-vouched-entry",
