@@ -63,12 +63,12 @@ describe("spans of a typed service", () => {
         for (const [node, counter] of [["n1", leader], ["n2", follower]] as const) {
           yield* settle(Effect.withSpan(counter.Add({ amount: 2 }), "caller"))
           const span = newest(spans, "Counter.Add")
-          const { applied } = yield* rafts()[0]?.status ?? assert.fail()
+          const { last } = yield* rafts()[0]?.status ?? assert.fail()
           assert.deepStrictEqual(attributesOf(span), {
             "raft.cluster": "raft",
             "raft.node": node,
             "raft.service": "app/Counter",
-            "raft.index": applied,
+            "raft.index": last,
             "raft.forwarded": node === "n2"
           })
           assert.strictEqual(parentOf(span), newest(spans, "caller").spanId)
