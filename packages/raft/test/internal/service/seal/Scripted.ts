@@ -71,11 +71,9 @@ export const scenario = <S>(
   body: (nodes: ReturnType<typeof operate<S>>) => Generator<Effect.Effect<unknown, unknown>, void, never>
 ) => {
   const built = build(script)
-  // A node tries commands until its log shows an earlier level.
-  const awaitLevel = script.featureLevel === undefined ? Effect.void : Effect.sleep("3 seconds")
   return TestCluster.scenario(
     script.featureLevel === undefined ? built.layer : OldLevels.nodesAt(script.featureLevel, built.layer),
-    (cluster) => Effect.andThen(awaitLevel, Effect.gen(() => body(operate<S>(cluster as never, built)))),
+    (cluster) => Effect.gen(() => body(operate<S>(cluster as never, built))),
     { startDate: new Date(startDate) }
   ).pipe(Effect.provide(Logger.layer([])))
 }
