@@ -316,10 +316,7 @@ describe("a member", () => {
 
   test("keeps its reference if it is killed before it has recorded the next", function*(n1) {
     yield* Effect.all([n1.deploy(boxed(0)), settle])
-    const { alarms } = n1.host.disk
-    yield* n1.stop
-    n1.host.disk.alarms = alarms
-    yield* Effect.all([n1.start(boxed(20)), settle])
+    yield* Effect.all([n1.kill, n1.start(boxed(20)), settle])
     assert.match(yield* n1.alarm, /a different state/)
   })
 

@@ -47,6 +47,7 @@ describe("the leader history", () => {
       const nodes = yield* TestNodes.make()
       const first = yield* nodes.awaitLeader
       assert.strictEqual(yield* newestReason(nodes), "no leader was known")
+      for (const { id } of followers(nodes, first)) yield* nodes.network.cut(first.id, id)
       yield* nodes.stop(first.id)
       yield* TestClock.adjust(2000)
 
