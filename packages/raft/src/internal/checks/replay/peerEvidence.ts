@@ -72,6 +72,8 @@ export class PeerEvidence {
   }
 
   add(index: Index, from: NodeId, report: Report): void {
+    // Unverified members may have outvoted the sender since. Its hash is then the only evidence against their edit.
+    if (report.hash === undefined && this.reports.get(index)?.get(from)?.hash !== undefined) return
     this.reports.set(index, (this.reports.get(index) ?? new Map<NodeId, Report>()).set(from, report))
     if (this.reports.size > maxIndexes) this.reports.delete(Math.min(...this.reports.keys()))
   }
