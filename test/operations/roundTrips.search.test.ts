@@ -3,7 +3,7 @@
  * network or only the disk is slow, an operation's latency is a multiple of that delay.
  *
  * The minimum is Raft's: a commit takes one round trip and one fsync, a linearizable read takes one round trip, and a
- * caller outside the leader adds one round trip. A follower's read adds none, because its request confirms the leader.
+ * remote client adds one round trip. A follower adds none: it commits on a notice, and its read confirms the leader.
  */
 import * as Sql from "@effect-raft/sql"
 import * as Stores from "@effect-raft/stores"
@@ -121,27 +121,27 @@ const batch = (text: string) => SqlClient.SqlClient.use((sql) => sql.batch(range
 type Trips = readonly [leader: number, follower: number, client: number]
 
 const operations: ReadonlyArray<readonly [name: string, latency: Work<number>, trips: Trips, fsyncs: number]> = [
-  ["a command", timed(add), [1, 2, 2], 1],
+  ["a command", timed(add), [1, 1, 2], 1],
   // A command waits for the fsync that is in progress.
-  ["overlapping commands", overlapping(add), [1, 2, 2], 2],
+  ["overlapping commands", overlapping(add), [1, 1, 2], 2],
   ["a query", timed(Counter.use((counter) => counter.Total())), [1, 1, 2], 0],
-  ["a command until it is watched", reaction(Effect.andThen(nextTotal, Clock.currentTimeMillis), add), [1, 2, 2], 1],
-  ["acquiring and releasing a lock", timed(Locks.withLock("lock", () => Effect.void)), [2, 4, 4], 2],
+  ["a command until it is watched", reaction(Effect.andThen(nextTotal, Clock.currentTimeMillis), add), [1, 1, 2], 1],
+  ["acquiring and releasing a lock", timed(Locks.withLock("lock", () => Effect.void)), [2, 2, 4], 2],
   // An idle worker is notified and then takes the job, so that a dead worker gets none.
   [
     "a job from offer to start",
     Effect.flatMap(jobs, (queue) => reaction(queue.take(() => Clock.currentTimeMillis), queue.offer(0))),
-    [2, 4, 4],
+    [2, 2, 4],
     2
   ],
-  ["6 jobs on 6 workers", backlog, [2, 4, 4], 4],
-  ["a SQL write", timed(run(update)), [1, 2, 2], 1],
+  ["6 jobs on 6 workers", backlog, [2, 2, 4], 4],
+  ["a SQL write", timed(run(update)), [1, 1, 2], 1],
   ["a SQL query", timed(run(select)), [1, 1, 2], 0],
-  ["a batch of writes", timed(batch(update)), [1, 2, 2], 1],
+  ["a batch of writes", timed(batch(update)), [1, 1, 2], 1],
   ["a batch of queries", timed(batch(select)), [1, 1, 2], 0],
   // In a transaction or a view, a remote client adds one round trip per statement or batch.
-  ["a transaction of 3 statements", timed(transaction(run(select, update, update))), [1, 2, 5], 1],
-  ["a batch in a transaction", timed(transaction(batch(update))), [1, 2, 3], 1],
+  ["a transaction of 3 statements", timed(transaction(run(select, update, update))), [1, 1, 5], 1],
+  ["a batch in a transaction", timed(transaction(batch(update))), [1, 1, 3], 1],
   ["a batch in a view", timed(Sql.readOnly(batch(select))), [1, 1, 3], 0]
 ]
 
