@@ -8,10 +8,10 @@ import { lines, node } from "./Program.ts"
 
 /** The maximum ratios of `nodes/budget.ts`, by node and number of callers. */
 const limits = new Map([
-  // Multiples of a fiber that only waits. With 256 callers, a busy machine raises the ratio to 4.7, and the limit is
-  // 25% above that.
+  // Multiples of a fiber that only waits. The ratios depend on the processor, and reach 4.7 and 9.5 on a Xeon with
+  // 2 GHz. The limits are 25% and 15% above that.
   ["single 256", 5.9],
-  ["single 1", 9],
+  ["single 1", 11],
   // Multiples of `single`, about 20% above the highest measured ratios.
   ["typed 256", 1.5],
   ["typed 1", 1.35],
