@@ -30,7 +30,7 @@ import { logSetAside } from "./logSetAside.ts"
 export interface Options {
   /** The database's path, without symbolic links. */
   readonly file: string
-  readonly writer: Pick<Writer, "call" | "damage" | "diskId" | "onResponse" | "pipeline" | "whyBlocked">
+  readonly writer: Pick<Writer, "applied" | "call" | "damage" | "diskId" | "onResponse" | "pipeline" | "whyBlocked">
   readonly stuck?: Pick<Writer["stuck"], "retryAsLocal" | "suspended">
   /** Runs the integrity check, and returns its finding. */
   readonly check: Effect.Effect<string | undefined>
@@ -74,7 +74,7 @@ export class FileHealth {
   #passed: number | undefined
   /** The disk usage at the last poll, in bytes. */
   diskBytes: number
-  readonly externalWrites = new ExternalWrites()
+  readonly externalWrites = new ExternalWrites(() => this.#options.writer.applied)
 
   constructor(options: Options) {
     this.#options = options
@@ -185,6 +185,8 @@ export class FileHealth {
         paths: [file],
         setAside: () => listSetAside(file),
         size: () => this.diskBytes,
+        // A sole member has no rows to compare with, and no other member could supply the backup.
+        whyUnconfirmed: (index) => this.#isAlone?.() === true ? undefined : this.externalWrites.whyUnconfirmed(index),
         watch: (control) => this.#watch(control)
       }
     }
@@ -251,8 +253,8 @@ export class FileHealth {
   })
 
   /**
-   * Verifies the WAL, because an idle node runs no checkpoint that would find damage. This call also bounds how long
-   * the apply pipeline buffers a command.
+   * Verifies the WAL, because an idle node runs no checkpoint that would find damage. This call also detects external
+   * writes, and bounds how long the apply pipeline buffers a command.
    */
   readonly #pollWal: Effect.Effect<void> = Effect.suspend(() =>
     this.#found === undefined ? this.#options.writer.call("pollWal", maxPolledBytes) : Effect.void
