@@ -35,7 +35,7 @@ export class DueWatcher {
   /** Requests a query for the dispatchers that wait for one. */
   readonly request = (): void => void this.#isRequested.openUnsafe()
 
-  /** Reports a change by this process, so that a client without notifications need not wait for its next poll. */
+  /** Reports a change by this process, so that a client over HTTP need not wait for its next poll. */
   wake(queue: string): void {
     this.dispatchers.get(queue)?.invalidate()
     this.request()

@@ -3,7 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { scan } from "../../statements/parsing/scanner.ts"
 import { kindOf, type StatementKind } from "../../statements/parsing/statementKind.ts"
-import type { RequestHead } from "../../statements/protocol/messages.ts"
+import { cursorOf, type RequestHead } from "../../statements/protocol/messages.ts"
 import { denied } from "../../statements/protocol/rejections.ts"
 import type { Rejection, Step } from "../../statements/protocol/statement.ts"
 
@@ -27,19 +27,20 @@ const withoutKeys = { sql: "PRAGMA foreign_keys = OFF" }
 export const mayReserve = (allowed: Allowed): boolean =>
   typeof allowed === "function" || allowed.some((kind) => kind !== "read")
 
-/** Whether a client may receive the names of changed tables. A predicate policy always allows this. */
-export const mayWatch = (allowed: Allowed): boolean => typeof allowed === "function" || allowed.includes("read")
+/** Whether a client may poll for changes. A predicate policy always allows this. */
+const mayWatch = (allowed: Allowed): boolean => typeof allowed === "function" || allowed.includes("read")
 
 /** Whether the current request's errors may name the statements of other callers. */
 export const SeesOtherStatements = Context.Reference<boolean>("@effect-raft/sql/SeesOtherStatements", {
   defaultValue: () => true
 })
 
+/** Whether the policy is certain to let a client read the whole schema. */
+export const mayReadAll = (allowed: Allowed): boolean => typeof allowed !== "function" && allowed.includes("read")
+
 /** Hides the statements of other callers from a client that may be unable to read the whole schema. */
 export const withVisibility = <A>(request: Effect.Effect<A>, allowed: Allowed): Effect.Effect<A> =>
-  typeof allowed !== "function" && allowed.includes("read")
-    ? request
-    : Effect.provideService(request, SeesOtherStatements, false)
+  mayReadAll(allowed) ? request : Effect.provideService(request, SeesOtherStatements, false)
 
 /** The keywords that start a valid statement of the kind `schema`. */
 const schemaKeyword = /^(?:alter|analyze|attach|begin|commit|create|detach|drop|end|pragma|reindex|vacuum)$/
@@ -64,6 +65,7 @@ export const rejectionOf = (
   steps: ReadonlyArray<Pick<Step, "sql">>,
   judge = "the route"
 ): Rejection | undefined => {
+  if (cursorOf(head) !== undefined && !mayWatch(allowed)) return denied(`${judge} does not allow reactive queries`)
   const ignoresKeys = "ignoresForeignKeys" in head && head.ignoresForeignKeys
   const isAllowed = ({ sql }: Pick<Step, "sql">): boolean => {
     const kind = kindOf(sql)

@@ -1,16 +1,23 @@
 /**
  * Change notifications for `sql.reactive` in a remote client.
  *
- * A member numbers the changes of its tables. While the client has reactive queries, it long-polls one member for the
- * tables that changed after a cursor. If the member does not know the cursor, as after a failover, all queries rerun.
+ * A member numbers the changes of its tables. While the client has reactive queries, it polls for the tables that
+ * changed after a cursor. The cursor has a line for each feed that the client has polled, because a load balancer may
+ * alternate between members. If a member finds no line of its own, as after a failover, all queries rerun.
  */
 import * as Turns from "effect-raft/integration/Turns"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import type { Changes } from "../../statements/protocol/messages.ts"
+import { type Changes, cursorOf, type RequestHead, type ResponseHead } from "../../statements/protocol/messages.ts"
 
 /** How long a member holds a poll, in milliseconds. The next poll checks again that the member has caught up. */
 const maxWait = 10_000
+
+/** How long `peek` waits for the commands that the member has not applied yet, in milliseconds. */
+const maxDrainWait = 100
+
+/** A cursor keeps the lines of this many feeds, starting with the latest. */
+const maxFeeds = 16
 
 /** The maximum total length of the table names that a member remembers. */
 const maxNamesLength = 256 * 1024
@@ -28,6 +35,8 @@ export class ChangeFeed {
   #forgotten = 0
   /** Called at the start of each poll. */
   onPoll: (() => void) | undefined
+  /** Waits until the changes of all commands so far are recorded. */
+  drained: Effect.Effect<unknown> = Effect.void
 
   constructor(id: string) {
     this.#id = id
@@ -58,21 +67,50 @@ export class ChangeFeed {
   poll(cursor: string): Effect.Effect<Changes> {
     const awaitChange = Effect.suspend(() => {
       this.onPoll?.()
-      return cursor === this.#cursor ? Deferred.await(this.#next ??= Deferred.makeUnsafe()) : Effect.void
+      return this.#parse(cursor).seen === this.#revision
+        ? Deferred.await(this.#next ??= Deferred.makeUnsafe())
+        : Effect.void
     })
     return Effect.map(Effect.timeoutOption(awaitChange, maxWait), () => this.#after(cursor))
   }
 
-  get #cursor(): string {
-    return `${this.#revision} ${this.#id}`
+  /** Returns the changes after `cursor`, without waiting for another. */
+  peek(cursor: string): Effect.Effect<Changes> {
+    return Effect.map(Effect.timeoutOption(Effect.exit(this.drained), maxDrainWait), () => this.#after(cursor))
   }
 
-  #after(cursor: string): Changes {
-    const seen = Number.parseInt(cursor)
-    if (cursor !== `${seen} ${this.#id}` || seen < this.#forgotten) return { cursor: this.#cursor }
-    const tables = [...this.#tables].filter(([, revision]) => revision > seen).map(([table]) => table)
-    return { cursor: this.#cursor, tables }
+  /** Returns the revision of this feed that the client has seen, or -1, and the lines of other feeds. */
+  #parse(cursor: string): { readonly seen: number; readonly others: ReadonlyArray<string> } {
+    const lines = cursor === "" ? [] : cursor.split("\n", maxFeeds)
+    const own = lines.find((line) => line === `${Number.parseInt(line)} ${this.#id}`)
+    return { seen: own === undefined ? -1 : Number.parseInt(own), others: lines.filter((line) => line !== own) }
   }
+
+  #after(previous: string): Changes {
+    const { others, seen } = this.#parse(previous)
+    const cursor = [`${this.#revision} ${this.#id}`, ...others].slice(0, maxFeeds).join("\n")
+    if (!(seen >= this.#forgotten)) return { cursor }
+    const tables = [...this.#tables].filter(([, revision]) => revision > seen).map(([table]) => table)
+    return { cursor, tables }
+  }
+}
+
+/** Reports only whether any table has changed. */
+export const withoutNames = (changes: Changes): Changes =>
+  changes.tables?.length === 0 ? changes : { cursor: changes.cursor }
+
+/** Adds the changes to the reply if the request is a poll. */
+export const withChanges = <Reply extends { readonly head: ResponseHead }>(
+  request: RequestHead,
+  handled: Effect.Effect<Reply>,
+  changesAfter: ((cursor: string) => Effect.Effect<Changes>) | undefined
+): Effect.Effect<Reply> => {
+  const cursor = cursorOf(request)
+  if (cursor === undefined || changesAfter === undefined) return handled
+  return Effect.flatMap(handled, (reply) =>
+    reply.head._tag === "Done"
+      ? Effect.map(changesAfter(cursor), (changes) => ({ ...reply, head: { ...reply.head, changes } }))
+      : Effect.succeed(reply))
 }
 
 export const make: Effect.Effect<ChangeFeed> = Effect.map(Turns.drawTicket, (id) => new ChangeFeed(id))

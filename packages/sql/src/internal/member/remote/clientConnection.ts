@@ -23,18 +23,13 @@ import {
 import { denied } from "../../statements/protocol/rejections.ts"
 import type { Rejection, Step } from "../../statements/protocol/statement.ts"
 import { type Limit, StatementTimeout, TimeoutLimit } from "../../statements/statementTimeout.ts"
-import { type Allowed, mayReserve, mayWatch, rejectionOf, withVisibility } from "./authorization.ts"
-import type { ChangeFeed } from "./changeFeed.ts"
+import { type Allowed, mayReserve, rejectionOf, withVisibility } from "./authorization.ts"
+import { type ChangeFeed, withChanges } from "./changeFeed.ts"
 import type { Member } from "./deduplication.ts"
 import * as Server from "./server.ts"
 
-const cursorOf = (head: RequestHead): string | undefined => head._tag === "CatchUp" ? head.changesAfter : undefined
-
 /** An exception in `allows` rejects the statement, because a defect would make a write's outcome unknown. */
 const authorize = (allowed: Allowed, head: RequestHead, items: ReadonlyArray<Step>): Rejection | undefined => {
-  if (cursorOf(head) !== undefined && !mayWatch(allowed)) {
-    return denied("the member does not allow reactive queries")
-  }
   try {
     return rejectionOf(allowed, head, items, "the member")
   } catch (error) {
@@ -45,12 +40,9 @@ const authorize = (allowed: Allowed, head: RequestHead, items: ReadonlyArray<Ste
 /** Returns the member's request handler. Without `feed`, it reports no changes. */
 export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowed, limit: Limit, feed?: ChangeFeed) {
   const server = yield* Server.make(member)
+  const changesAfter = feed && ((cursor: string) => feed.poll(cursor))
   const handle = (head: RequestHead, items: ReadonlyArray<Step>) =>
-    Effect.flatMap(withVisibility(server.handle(head, items, mayReserve(allowed)), allowed), (reply) => {
-      const cursor = cursorOf(head)
-      if (feed === undefined || cursor === undefined || reply.head._tag !== "Done") return Effect.succeed(reply)
-      return Effect.map(feed.poll(cursor), (changes) => ({ ...reply, head: { ...reply.head, changes } }))
-    })
+    withChanges(head, withVisibility(server.handle(head, items, mayReserve(allowed)), allowed), changesAfter)
   return (request: string): Effect.Effect<string, Failure> => {
     const space = request.indexOf(" ")
     const bytes = fromBase64(request.slice(space + 1))

@@ -2,10 +2,11 @@
 import * as Sql from "@effect-raft/sql"
 import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Layer, Queue, Stream } from "effect"
+import { Context, Effect, Fiber, Layer, Queue, Stream } from "effect"
 import { type MemoryNetwork, type Part, type Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
+import { TestClock } from "effect/testing"
 import { failoverOf } from "../../../../src/internal/client/remote/partFailover.ts"
 import { ChangeFeed } from "../../../../src/internal/member/remote/changeFeed.ts"
 
@@ -112,4 +113,33 @@ it.effect("a feed names no tables for a cursor of another feed, or from before t
     assert.isUndefined((yield* new ChangeFeed("b").poll(cursor)).tables)
     feed.record(["x".repeat(300_000)])
     assert.isUndefined((yield* feed.poll(cursor)).tables)
+  }))
+
+it.effect("a cursor that alternates between feeds gets only their changes, and keeps a bounded number of feeds", () =>
+  Effect.gen(function*() {
+    let cursor = ""
+    const tablesOf = (feed: ChangeFeed) =>
+      Effect.map(feed.peek(cursor), (changes) => {
+        cursor = changes.cursor
+        return changes.tables
+      })
+    const feeds = ["a", "b", "c"].map((id) => new ChangeFeed(id))
+    const round = Effect.forEach(feeds, tablesOf)
+    assert.deepStrictEqual(yield* round, [undefined, undefined, undefined])
+    assert.deepStrictEqual(yield* round, [[], [], []])
+    for (const feed of feeds) feed.record(["t"])
+    assert.deepStrictEqual(yield* round, [["t"], ["t"], ["t"]])
+    assert.deepStrictEqual(yield* round, [[], [], []])
+    for (let id = 0; id < 100; id++) yield* tablesOf(new ChangeFeed(String(id)))
+    assert.lengthOf(cursor.split("\n"), 16)
+  }))
+
+it.effect("a feed includes the changes of buffered commands, but does not wait for a slow command", () =>
+  Effect.gen(function*() {
+    const feed = new ChangeFeed("a")
+    const { cursor } = yield* feed.peek("")
+    feed.drained = Effect.andThen(Effect.sync(() => feed.record(["t"])), Effect.never)
+    const peeking = yield* Effect.forkChild(feed.peek(cursor), { startImmediately: true })
+    yield* TestClock.adjust(100)
+    assert.deepStrictEqual((yield* Fiber.join(peeking)).tables, ["t"])
   }))

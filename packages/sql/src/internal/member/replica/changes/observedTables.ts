@@ -53,6 +53,7 @@ export const make = Effect.fnUntraced(
     })
     yield* Effect.forkScoped(whenDue(needsSources, load))
     feed.onPoll = () => pipeline.flush()
+    feed.drained = pipeline.drained
     pipeline.isObserved = ({ payload }) => {
       if (feed.isAwaited) return true
       const text = Buffer.from(payload.buffer, payload.byteOffset, payload.length).toString("latin1")
