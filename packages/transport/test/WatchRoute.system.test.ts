@@ -10,6 +10,8 @@ import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import { createServer } from "node:http"
 import { quiet } from "./loneNode.ts"
 
+class Owner extends Schema.Class<Owner>("Owner")({ user: Schema.String }) {}
+
 class Flags extends Replicated.Service<Flags>()("app/Flags", {
   state: Schema.HashMap(Schema.String, Schema.String),
   commands: { Set: Replicated.command({ payload: { name: Schema.String, text: Schema.String } }) },
@@ -20,6 +22,14 @@ class Flags extends Replicated.Service<Flags>()("app/Flags", {
     Some: Replicated.query({
       payload: { count: Schema.Int, user: Schema.optionalKey(Schema.String) },
       success: Schema.String
+    }),
+    Renamed: Replicated.query({
+      payload: Schema.Struct({ user: Schema.String }).pipe(Schema.encodeKeys({ user: "u" })),
+      success: Schema.String
+    }),
+    Either: Replicated.query({
+      payload: Schema.Union([Owner, Schema.Struct({ team: Schema.String })]),
+      success: Schema.String
     })
   }
 }) {
@@ -28,7 +38,9 @@ class Flags extends Replicated.Service<Flags>()("app/Flags", {
     Get: (flags, { name }) => HashMap.get(flags, name),
     Find: (flags, { name }) => Result.fromOption(HashMap.get(flags, name), () => "unset"),
     Now: (_flags, _payload, _position, now) => now,
-    Some: (_, { count, user }) => `${count} of ${user}`
+    Some: (_, { count, user }) => `${count} of ${user}`,
+    Renamed: (_, { user }) => user,
+    Either: () => ""
   })
 }
 
@@ -37,14 +49,16 @@ const node = Flags.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address:
   Layer.provide(MemoryNetwork.layer())
 )
 
-const user = HttpServerRequest.use(({ headers }) => Effect.succeed({ user: headers["x-user"] ?? "nobody" }))
+const user = HttpServerRequest.use(({ headers }) => Effect.succeed(headers["x-user"]))
 const routes = Layer.mergeAll(
   WatchRoute.layer("/flags/:name", Flags, "Get"),
   WatchRoute.layer("/find/:name", Flags, "Find"),
   WatchRoute.layer("/now", Flags, "Now", { refreshInterval: "100 millis" }),
   WatchRoute.layer("/seconds", Flags, "Now"),
   WatchRoute.layer("/few/:name", Flags, "Get", { maxStreams: 1 }),
-  WatchRoute.layer("/some", Flags, "Some", { fields: user }),
+  WatchRoute.layer("/some", Flags, "Some", { fields: { user } }),
+  WatchRoute.layer("/some/:user", Flags, "Some", { fields: { user } }),
+  WatchRoute.layer("/null", Flags, "Some", { fields: { count: Effect.succeed("1"), user: Effect.succeed(null) } }),
   WatchRoute.layer("/named/:name", Flags, "Get", { hosts: ["app.example"] })
 )
 
@@ -142,11 +156,40 @@ describe("a watched query as server-sent events", () => {
       const some = yield* open(`${url}/some?count=3&user=bob`, { "x-user": "ann" })
       assert.strictEqual((yield* some.event).data, "3 of ann")
       for (const search of ["", "?count=x", "?count=1&count=2"]) {
-        const { response } = yield* open(`${url}/some${search}`)
+        const { response } = yield* open(`${url}/some${search}`, { "x-user": "ann" })
         assert.strictEqual(response.status, 400, search)
       }
       assert.strictEqual((yield* open(`${url}/named/a`)).response.status, 403)
     }).pipe(quiet))
+
+  it.live("refuses a request for which the server has no value, although the URL has one", () =>
+    Effect.gen(function*() {
+      const { url } = yield* serve
+      for (const path of ["some?count=3", "some?count=3&user=bob", "some/bob?count=3", "null?user=bob"]) {
+        assert.strictEqual((yield* Effect.promise(() => fetch(`${url}/${path}`))).status, 403, path)
+      }
+      const own = yield* open(`${url}/some/bob?count=3`, { "x-user": "ann" })
+      assert.strictEqual((yield* own.event).data, "3 of ann")
+    }).pipe(quiet))
+
+  it.each<[string, unknown]>([
+    ["one effect for all names", Effect.succeed({ user: "ann" })],
+    ["a function", () => ({ user })],
+    ["a map", new Map([["user", user]])],
+    ["a list", [user]],
+    ["null", null],
+    ["a name without an effect", { user: undefined }]
+  ])("does not start if fields is %s", (_, fields) => {
+    const start = () => Reflect.apply(WatchRoute.layer, undefined, ["/some", Flags, "Some", { fields }])
+    assert.throws(start, /WatchRoute \/some needs one effect for each name.*\{ user: userOfRequest \}/)
+  })
+
+  it.each(
+    [["Some", "user", "userId"], ["Renamed", "u", "user"], ["Either", "user", "owner"]] as const
+  )("starts for %s with the field %s, but not with %s, which the payload ignores", (query, known, unknown) => {
+    WatchRoute.layer("/some", Flags, query, { fields: { [known]: user } })
+    assert.throws(() => WatchRoute.layer("/some", Flags, query, { fields: { [unknown]: user } }), /has no such field/)
+  })
 
   it.live("rejects a client beyond maxStreams, and lets it reconnect later", () =>
     Effect.gen(function*() {
