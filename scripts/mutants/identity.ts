@@ -152,6 +152,30 @@ export const identity: ReadonlyArray<Row> = [
     test: "packages/raft/test/internal/remote/operator/operatorServer.test.ts"
   },
   {
+    name: "client-secret-suffices-for-a-node",
+    file: "transport/exposure.ts",
+    find: "hasLoneClientSecret(options) ?",
+    replace: "false ?",
+    removes: "refuses to start a node whose only secret is the client secret",
+    test: "packages/transport/test/internal/exposure.system.test.ts"
+  },
+  {
+    name: "application-works-with-a-node-certificate",
+    file: "transport/handshakeExchange.ts",
+    find: "!isUnlimited(certificate, members, acceptsHost)",
+    replace: "true",
+    removes: "refuses an application whose certificate could serve a node",
+    test: "packages/transport/test/TcpTransport.clients.system.test.ts"
+  },
+  {
+    name: "watch-without-a-server-field",
+    file: "transport/serverFields.ts",
+    find: "value === null) return undefined",
+    replace: "value === null) continue",
+    removes: "refuses a watch for which the server has no value of a field",
+    test: "packages/transport/test/WatchRoute.system.test.ts"
+  },
+  {
     name: "sender-is-not-checked",
     file: "transport/conversation.ts",
     find: "undefined || from !== this.peer.node",

@@ -6,7 +6,7 @@ import type * as TcpOptions from "@effect-raft/transport/TcpOptions"
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import { assert, it } from "@effect/vitest"
-import { Context, Deferred, Effect, Layer, Logger, Redacted, References, Schema } from "effect"
+import { Context, Deferred, Effect, Layer, Logger, Redacted, References, Runtime, Schema } from "effect"
 import { Operator, Replicated } from "effect-raft"
 import { Raft } from "effect-raft/Raft"
 import { type Notes, Transport } from "effect-raft/Transport"
@@ -62,9 +62,12 @@ const rows: Readonly<Record<string, ReadonlyArray<string>>> = {
   "Connect as a node": ["join"]
 }
 
-const [heading = [], , ...table] =
-  (/^\| request \|.*?\n\n/ms.exec(readFileSync(join(root, "SECURITY.md"), "utf8"))?.[0] ?? "")
+const tableOf = (pattern: RegExp) =>
+  (pattern.exec(readFileSync(join(root, "SECURITY.md"), "utf8"))?.[0] ?? "")
     .trim().split("\n").map((line) => line.split("|").slice(1, -1).map((cell) => cell.trim()))
+
+const [heading = [], , ...table] = tableOf(/^\| request \|.*?\n\n/ms)
+const incomplete = tableOf(/^\| the node has \|.*?\n\n/ms).slice(2)
 
 const operations = [OperatorApi, CallApi, ErasureApi].flatMap((api): ReadonlyArray<unknown> => Object.values(api))
   .filter(Schema.is(Schema.Struct({ name: Schema.String, changes: Schema.Boolean })))
@@ -277,19 +280,27 @@ const isServed = Effect.fnUntraced(function*(request: string, caller: Caller, no
 })
 
 /** Compares a caller's results with a column. A cell that names a setting means "yes, unless it forbids that". */
-const check = Effect.fnUntraced(function*(column: string, caller: Caller, node: Node, settings: Settings) {
-  const expected: Record<string, boolean> = {}
-  const actual: Record<string, boolean> = {}
-  for (const row of table) {
-    const cell = row[heading.indexOf(column)] ?? ""
-    assert.include(["yes", "no", "`allows`", "`allowsRemoteChanges`"], cell)
-    for (const request of rows[row[0] ?? ""] ?? []) {
-      expected[request] = cell !== "no" && !Object.hasOwn(settings, cell.replaceAll("`", ""))
-      actual[request] = yield* isServed(request, caller, node)
+const check = Effect.fnUntraced(
+  function*(
+    column: string,
+    caller: Caller,
+    node: Node,
+    settings: Settings,
+    exceptions: Readonly<Record<string, boolean>> = {}
+  ) {
+    const expected: Record<string, boolean> = {}
+    const actual: Record<string, boolean> = {}
+    for (const row of table) {
+      const cell = row[heading.indexOf(column)] ?? ""
+      assert.include(["yes", "no", "`allows`", "`allowsRemoteChanges`"], cell)
+      for (const request of rows[row[0] ?? ""] ?? []) {
+        expected[request] = cell !== "no" && !Object.hasOwn(settings, cell.replaceAll("`", ""))
+        actual[request] = yield* isServed(request, caller, node)
+      }
     }
+    assert.deepStrictEqual(actual, { ...expected, ...exceptions }, `${column}, with ${JSON.stringify(settings)}`)
   }
-  assert.deepStrictEqual(actual, expected, `${column}, with ${JSON.stringify(settings)}`)
-})
+)
 
 const allSettings: ReadonlyArray<Settings> = [{}, { allows: [] }, { allowsRemoteChanges: false }]
 
@@ -319,6 +330,62 @@ it.live.each([overTcp, overTls, overSockets])(
       { concurrency: "unbounded" }
     ).pipe(quiet)
 )
+
+/** The credentials that the first two columns of the table of incomplete credentials name. */
+const described: Readonly<Record<string, TcpOptions.Input>> = {
+  "only the client secret": { clientSecret },
+  "mutual TLS": overTls.node,
+  "mutual TLS and the client secret": { ...overTls.node, clientSecret },
+  "mutual TLS and both secrets": { ...overTls.node, secret, clientSecret },
+  "the client secret": { secret: clientSecret },
+  "a certificate without an extended key usage": tlsOf("shop"),
+  "such a certificate and the client secret": { ...tlsOf("shop"), secret: clientSecret }
+}
+
+it("SECURITY.md has a row for each of the incomplete credentials", () => {
+  assert.sameMembers([...new Set(incomplete.flatMap((row) => row.slice(0, 2)))], Object.keys(described))
+})
+
+it.live.each(incomplete.map(([node = "", application = "", result]) => ({ node, application, result })))(
+  "a node has $node, and an application has $application",
+  ({ application, node: ofNode, result }) =>
+    Effect.gen(function*() {
+      const network = { ...overTcp, node: described[ofNode] ?? {} }
+      if (result === "The node exits with code 78.") {
+        return assert.strictEqual(Runtime.getErrorExitCode(yield* Effect.flip(start(network))), 78)
+      }
+      const node = yield* start(network)
+      // A new cluster defers a client's first command until its service is enabled, and `check` does not retry.
+      yield* node.add
+      const caller = yield* connect(network, node, described[application] ?? {}, "shop")
+      if (result === "The application is a client.") return yield* check("client", caller, node, {})
+      assert.strictEqual(result, "The node refuses the application.")
+      // The certificate remains valid for a node, which presents no client secret.
+      const { join } = yield* connect(network, node, tlsOf("shop"), "shop")
+      yield* check("unknown peer", { ...caller, join }, node, {}, { join: true })
+    }).pipe(quiet)
+)
+
+it.live("a client with a new member's certificate fails over to a node that knows that member", () =>
+  Effect.gen(function*() {
+    // A node that has not joined yet knows no member but itself, as does one that lags.
+    const unaware = yield* addressOn(overTls)
+    yield* (yield* tcp(unaware, tlsOf("n3"))).join({ ...self, node: "n3" }, () => {})
+    const { address, services } = yield* start(overTls)
+    yield* Context.get(services, Raft).addLearner({ id: "n2", address: yield* addressOn(overTls) })
+    const warnings: Array<string> = []
+    const total = yield* Counter.use((counter) => counter.Add()).pipe(
+      Effect.provide(
+        Replicated.client([Counter], { members: [{ address: unaware }, { address }] }).pipe(
+          Layer.provide(TcpTransport.layerClient(tlsOf("n2"))),
+          Layer.provideMerge(Logger.layer([Logger.make(({ message }) => void warnings.push(String(message)))]))
+        )
+      ),
+      Effect.provideService(References.MinimumLogLevel, "Warn")
+    )
+    assert.strictEqual(total, 1)
+    assert.include(warnings.join(), "could also serve a node")
+  }).pipe(quiet))
 
 const refusalOf = Effect.fnUntraced(function*({ address }: Node, options: TcpOptions.Input) {
   const operator = yield* Effect.provide(Operator.connect({ members: [{ address }] }), TcpTransport.layer(options))

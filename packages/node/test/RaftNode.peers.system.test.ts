@@ -56,7 +56,11 @@ describe.concurrent("pods", () => {
 describe.concurrent("a certificate that names the pod", () => {
   const authority = new Authority("test")
   const tls = (name: string) => {
-    const { certificate, key } = authority.issue({ name, alternatives: [name] })
+    const { certificate, key } = authority.issue({
+      name,
+      alternatives: [name],
+      ...name === "worker" && { usages: ["clientAuth"] }
+    })
     return {
       RAFT_TCP_TLS_CERTIFICATE: certificate.toString("base64"),
       RAFT_TCP_TLS_KEY: key.toString("base64"),

@@ -1,4 +1,4 @@
-/** Decides which certificates may administer a cluster. */
+/** Decides which certificates may administer a cluster, and which an application may use. */
 import type { X509Certificate } from "node:crypto"
 import { isFor, isForServers } from "./certificateValidation.ts"
 
@@ -16,3 +16,12 @@ export const mayOperate = (
 ): boolean =>
   isFor(certificate, operator) ||
   (isForServers(certificate) && (acceptsHost || members.some((id) => isFor(certificate, id))))
+
+/** Whether a node could use the certificate, although it was issued for neither a member nor an operator. */
+export const isUnlimited = (
+  certificate: X509Certificate,
+  members: ReadonlyArray<string>,
+  acceptsHost = false
+): boolean =>
+  isForServers(certificate) && !isFor(certificate, operator) &&
+  !members.some((id) => isFor(certificate, id, acceptsHost))

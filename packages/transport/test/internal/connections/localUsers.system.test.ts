@@ -55,7 +55,6 @@ describe.runIf(process.platform === "linux" && process.geteuid?.() === 0)("anoth
   it.live.each([
     { options: {}, isAdmitted: false },
     { options: { secret, isSecretOptional: true }, isAdmitted: false },
-    { options: { clientSecret: secret }, isAdmitted: false },
     { options: { allowsInsecure: true }, isAdmitted: true }
   ])("dials a node with $options", ({ isAdmitted, options }) =>
     Effect.gen(function*() {

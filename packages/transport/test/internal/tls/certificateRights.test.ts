@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { X509Certificate } from "node:crypto"
-import { mayOperate } from "../../../src/internal/tls/certificateRights.ts"
+import { isUnlimited, mayOperate } from "../../../src/internal/tls/certificateRights.ts"
 import { Authority } from "../../Certificates.ts"
 
 const authority = new Authority("cluster")
@@ -22,3 +22,10 @@ it.each([
     assert.deepStrictEqual(rights, [manual, automatic])
   }
 )
+
+it("a certificate for a member's pod is a member's only with automatic membership", () => {
+  const certificate = new X509Certificate(authority.issue({ name: "app-0" }).certificate)
+  assert.isTrue(isUnlimited(certificate, ["app-0-5f3a9c20"], false))
+  assert.isFalse(isUnlimited(certificate, ["app-0-5f3a9c20"], true))
+  assert.isTrue(isUnlimited(certificate, ["app-1-5f3a9c20"], true))
+})
