@@ -156,7 +156,8 @@ export const recoverCommand = Command.make(
   Command.withShortDescription("Write the database as it was before an entry or a time"),
   Command.withDescription(
     "Point-in-time recovery: replays a node's log on its retained snapshot, and writes the result as a plain SQLite "
-      + `file. It changes neither the node nor the cluster. ${HelpText.exitCodes}`
+      + "file. It changes neither the node nor the cluster. If a write of another SQLite version may have another result, "
+      + `it stops, and names the RAFT_ACCEPT_REPLAY that accepts this. ${HelpText.exitCodes}`
   ),
   Command.withExamples([
     {

@@ -62,6 +62,8 @@ export class AppliedIndex {
   isUnverified: boolean
   /** Whether the stored position passed `isIntact` when the database was opened. */
   readonly wasIntact: boolean
+  /** The last entry that `Database.admit` has covered. It is not stored. */
+  admitted = 0
   /** This process's SQLite version. */
   readonly #sqlite: string
   /** The record of SQLite versions, and its stored form. */
@@ -142,7 +144,8 @@ export class AppliedIndex {
 
   /** Moves to the entry that is about to be applied. */
   advance(position: Position, command: LogCommand): void {
-    this.#setVersions(Versions.after(this.versions, command, position.index, this.#sqlite))
+    const { index } = position
+    this.#setVersions(Versions.after(this.versions, command, index, this.#sqlite, index <= this.admitted))
     this.move(position)
   }
 

@@ -4,19 +4,42 @@ import { isAboutVersions, tryDecode } from "../../statements/protocol/commandCod
 import type { Runtime } from "../../statements/protocol/statement.ts"
 import * as Versions from "./versionRecord.ts"
 
-/** Splits commands into runs of which only the first can be refused for a verdict, or change the phase. */
-export const runsOf = (commands: ReadonlyArray<Command>): ReadonlyArray<ReadonlyArray<Command>> => {
-  const starts = commands.flatMap(({ payload }, at) => isAboutVersions(payload) ? [at, at + 1] : [])
+type Commands = ReadonlyArray<Command>
+
+/** Splits commands so that each one that `standsAlone` has its own list. */
+export const splitAround = (
+  commands: Commands,
+  standsAlone: (payload: Uint8Array) => boolean
+): ReadonlyArray<Commands> => {
+  const starts = commands.flatMap(({ payload }, at) => standsAlone(payload) ? [at, at + 1] : [])
   return [0, ...starts].map((start, at) => commands.slice(start, starts[at])).filter(({ length }) => length > 0)
 }
 
-/** The first refusal in a run. */
-export const refusalIn = (record: Versions.VersionRecord | undefined, run: ReadonlyArray<Command>, own: Runtime) => {
-  if (record === undefined || Versions.isSteady(record, own.sqlite)) return undefined
-  for (const { payload } of run) {
+/** Splits commands into runs of which only the first can be refused for a verdict, or change the phase. */
+export const runsOf = (commands: Commands): ReadonlyArray<Commands> => splitAround(commands, isAboutVersions)
+
+/** Whether the run has a write that another version has executed, and that no vote checks. */
+export const hasForeignWrite = (record: Versions.VersionRecord, run: Commands, own: Runtime): boolean =>
+  Versions.isForeign(record, own.sqlite) && run.some(({ payload }) => {
     const command = tryDecode(payload)
-    const refusal = command && Versions.refusalOf(record, command, own)
-    if (refusal !== undefined) return refusal
-  }
-  return undefined
+    return command !== undefined && Versions.isWrite(command)
+  })
+
+/** The refusal of a run that is the vote with which this database's result loses. */
+export const lostVoteIn = (record: Versions.VersionRecord, [first]: Commands, own: Runtime) => {
+  const command = first && isAboutVersions(first.payload) ? tryDecode(first.payload) : undefined
+  return command !== undefined && "kind" in command && command.kind === "vote"
+    ? Versions.lostVote(record, command, own)
+    : undefined
 }
+
+const entries = (first: number, last: number): string => first < last ? `entries ${first} to ${last}` : `entry ${first}`
+
+/** Offers the setting that overrides a refusal. `last` is the last entry to replay. */
+export const howToAccept = ({ from }: Versions.Refusal, last: number): string =>
+  `RAFT_ACCEPT_REPLAY=${last} accepts this version's results for ${entries(from, last)}, ` +
+  "which `effect-raft sql log` lists"
+
+export const acceptedWarning = ({ from, reason }: Versions.Refusal, last: number): string =>
+  `entry ${from} is replayed, although ${reason}. RAFT_ACCEPT_REPLAY accepts that up to entry ${last}. ` +
+  "Values may differ from those acknowledged"

@@ -8,10 +8,11 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { batchOf } from "../../sqlite/database/committedBatch.ts"
 import type { Database } from "../../sqlite/database/database.ts"
-import { refusalIn, runsOf } from "../../sqlite/versions/refusals.ts"
+import { groupsOf } from "../../sqlite/database/plainEntries.ts"
+import { acceptedWarning, hasForeignWrite, howToAccept, lostVoteIn, runsOf } from "../../sqlite/versions/refusals.ts"
 import { runtime } from "../../sqlite/versions/runtime.ts"
 import { howToRun } from "../../sqlite/versions/runtimeAdvice.ts"
-import { ofCopy } from "../../sqlite/versions/versionRecord.ts"
+import { foreignWrite, type Refusal } from "../../sqlite/versions/versionRecord.ts"
 import { encodeV2, isVerify, scanEnd } from "../../statements/protocol/commandCodec.ts"
 import { largeHeapFor } from "../../workers/largeHeap.ts"
 import { commandsBetween, sqlCommandOf } from "./loggedWrites.ts"
@@ -27,6 +28,8 @@ interface Options {
   /** The index of the last entry to apply. */
   readonly last: number
   readonly file: string
+  /** The last entry whose result may differ from the acknowledged one. */
+  readonly acceptReplay: number
 }
 
 /**
@@ -65,7 +68,7 @@ const maxBatch = 256
 
 /** Applies the SQL commands after `base` up to `last`, and returns warnings about the result. */
 export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, options: Options) {
-  const { base, file, last, replay, retained } = options
+  const { acceptReplay, base, file, last, replay, retained } = options
   const { hasVotes, skipped } = yield* survey(options)
   const reportEntry = (index: number) => index > 0 && report({ step: `applying entry ${index} of ${last}` })
   // A member that runs out of heap retries in a new process with a larger heap. The replay has no such retry, so it
@@ -73,21 +76,31 @@ export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, opti
   const role = { file, writes: true, skipped, largeHeap: largeHeapFor() }
   const call = yield* TaskProcess.start<Database>(role, reportEntry)
   let unrecorded = 0
-  const apply = Effect.fnUntraced(function*(commands: ReadonlyArray<Command>) {
-    const batch = batchOf(hasVotes ? commands : commands.map(withoutScan))
-    reportEntry(batch.indexes[0] ?? 0)
+  let accepted: Refusal | undefined
+  const refuseOrAccept = (index: number, refusal: Refusal) => {
+    if (index <= acceptReplay) return Effect.sync(() => void (accepted ??= refusal))
+    const detail = `entry ${index} cannot be replayed: ${refusal.reason}. ${howToAccept(refusal, last)}. ` +
+      `To keep the acknowledged values instead, recover with ${howToRun(refusal.needs)}`
+    return Effect.fail(new SqlFileError({ reason: "Source", detail }))
+  }
+  const apply = Effect.fnUntraced(function*(run: ReadonlyArray<Command>) {
     const record = yield* call("versions")
-    const refusal = refusalIn(record && ofCopy(record, runtime.sqlite), commands, runtime)
-    if (refusal !== undefined) {
-      const detail = `entry ${batch.indexes[0]} cannot be replayed: ${refusal.reason}. Recover with ${
-        howToRun(refusal.needs)
-      }`
-      return yield* new SqlFileError({ reason: "Source", detail })
-    }
-    if (record === undefined) unrecorded = commands.findLast(hasStatements)?.position.index ?? unrecorded
-    const { results } = yield* call("apply", batch)
-    if (results.some((result) => "unsupported" in result)) {
-      return yield* newerVersion(`entry ${batch.indexes[results.length - 1]}`)
+    if (record === undefined) unrecorded = run.findLast(hasStatements)?.position.index ?? unrecorded
+    const lost = record && lostVoteIn(record, run, runtime)
+    if (lost !== undefined) yield* refuseOrAccept(run[0]?.position.index ?? 0, lost)
+    const isForeign = record !== undefined && hasForeignWrite(record, run, runtime)
+    for (const group of isForeign ? groupsOf(run) : [run]) {
+      const batch = batchOf(hasVotes ? group : group.map(withoutScan))
+      reportEntry(batch.indexes[0] ?? 0)
+      if (isForeign) {
+        for (const index of yield* call("admit", batch)) {
+          yield* refuseOrAccept(index, foreignWrite(record, runtime, index))
+        }
+      }
+      const { results } = yield* call("apply", batch)
+      if (results.some((result) => "unsupported" in result)) {
+        return yield* newerVersion(`entry ${batch.indexes[results.length - 1]}`)
+      }
     }
   })
   yield* commandsBetween(retained, replay, base + 1, last).pipe(
@@ -102,6 +115,7 @@ export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, opti
   yield* call("close")
   return [
     ...skipped.map((index) => `entry ${index} was not applied, because an operator skipped it`),
+    ...accepted === undefined ? [] : [acceptedWarning(accepted, acceptReplay)],
     ...unrecorded > 0 ? [unrecordedWarning(unrecorded)] : [],
     ...checked > decided ? [undecidedWarning(decided)] : []
   ]

@@ -78,7 +78,7 @@ it.effect("a sole member refuses to rebuild with another version, and its advice
       const { sql, stop } = yield* start("n1", 17)
       assert.match(
         (yield* Effect.flip(sql.unsafe(values))).message,
-        /SQLite version 3.15.*Start this node with Node 15/
+        /SQLite version 3.15.*start this node with Node 15/
       )
       yield* stop
     }
@@ -99,7 +99,7 @@ it.effect("a sole member whose file lacks the last transaction does not drop it 
     yield* Effect.andThen(Effect.all([order, order], { concurrency: 2 }), stop)
     files.set("n1", before)
     const { message } = yield* Effect.flip((yield* start("n1", 17)).sql.unsafe(values))
-    assert.include(message, "Start this node with Node 15")
+    assert.include(message, "start this node with Node 15")
     yield* node("n1").stop
     assert.lengthOf(yield* (yield* start("n1", 15)).sql.unsafe(values), 2)
   })))
@@ -118,7 +118,7 @@ it.effect.each([
 
 /** Stops the members after an acknowledged write, and gives those in `behind` a file without it. */
 const loseLastWrite = Effect.fnUntraced(
-  function*(ids: ReadonlyArray<string>, behind: ReadonlyArray<string>, delay = 0) {
+  function*(ids: ReadonlyArray<string>, behind: ReadonlyArray<string>, delay = 0, write = insert) {
     const cluster = yield* makeCluster(Object.fromEntries(ids.map((id) => [id, 15])), { delay })
     const { files, node, start } = cluster
     const full = ids.filter((id) => id !== "w")
@@ -126,7 +126,7 @@ const loseLastWrite = Effect.fnUntraced(
     yield* stopAll
     const before = new Map(files)
     for (const id of full) yield* start(id, 15)
-    yield* Effect.andThen(node("n1").sql.unsafe(insert), stopAll)
+    yield* Effect.andThen(node("n1").sql.unsafe(write), stopAll)
     for (const id of behind) files.set(id, before.get(id)!)
     return cluster
   }
@@ -146,6 +146,65 @@ it.effect.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"] }])(
       assert.deepStrictEqual(yield* everywhere(values), ids.map(() => [15]))
     }))
 )
+
+it.effect.each([
+  { ids: ["n1"], hasFiles: true },
+  { ids: ["n1"], hasFiles: false },
+  { ids: ["n1", "n2", "n3"], hasFiles: true },
+  { ids: ["n1", "n2", "n3"], hasFiles: false }
+])(
+  "a plain write that every file lacks is replayed without a setting or a warning: %j",
+  ({ hasFiles, ids }) =>
+    inVirtualTime(Effect.gen(function*() {
+      const { everywhere, files, logged, node, start } = yield* loseLastWrite(
+        ids,
+        ids,
+        0,
+        "INSERT INTO t VALUES (1, 7)"
+      )
+      if (!hasFiles) files.clear()
+      for (const id of ids) yield* start(id, 17)
+      yield* Effect.delay(node("n1").sql.unsafe(insert), "5 seconds")
+      assert.deepStrictEqual(yield* everywhere(values), ids.map(() => [7, 17]))
+      assert.isEmpty(logged(/may differ|RAFT_ACCEPT_REPLAY|rebuil/))
+    }))
+)
+
+it.effect.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"] }])(
+  "acceptReplay recomputes only the entries that the refusal names: %j",
+  ({ ids }) =>
+    inVirtualTime(Effect.gen(function*() {
+      const { everywhere, files, logged, node, start } = yield* makeCluster(
+        Object.fromEntries(ids.map((id) => [id, 15]))
+      )
+      const stopAll = Effect.delay(Effect.forEach(ids, (id) => Effect.suspend(() => node(id).stop)), 1000)
+      yield* Effect.andThen(node("n1").sql.unsafe(insert), stopAll)
+      const before = new Map(files)
+      for (const id of ids) yield* start(id, 15)
+      yield* Effect.all([node("n1").sql`INSERT INTO t VALUES (NULL, 7)`, node("n1").sql.unsafe(insert), stopAll])
+      for (const [id, file] of before) files.set(id, file)
+      for (const id of ids) yield* start(id, 17)
+      yield* Effect.sleep("20 seconds")
+      const [, offer, first] = /RAFT_ACCEPT_REPLAY=(\d+) .* entr\w+ (\d+)/.exec(logged(/^n1: .*ACCEPT/)[0]!)!
+      yield* Effect.andThen(node("n1").stop, start("n1", 17, Number(first) - 1))
+      yield* Effect.flip(Effect.delay(node("n1").sql.unsafe(values), "20 seconds"))
+      yield* Effect.all([node("n1").stop, start("n1", 17, Number(offer)), Effect.sleep("1 minute")])
+      assert.deepStrictEqual(yield* everywhere(values), ids.map(() => [15, 7, 17]))
+      assert.lengthOf(logged(/Values may differ/), 1)
+    }))
+)
+
+it.effect("acceptReplay overrides a logged vote that no running version can win", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { files, logged, node, start } = yield* makeCluster({ n1: 15, n2: 15, n3: 16 })
+    yield* Effect.all([Effect.delay(node("n3").stop, 3000), node("n1").sql.unsafe(insert)])
+    yield* Effect.delay(Effect.all([node("n1").stop, node("n2").stop]), 1000)
+    files.clear()
+    yield* Effect.all([start("n1", 17), start("n2", 17), Effect.sleep("5 seconds")])
+    const [, offer] = /cluster keeps the result.*RAFT_ACCEPT_REPLAY=(\d+)/.exec(logged(/^n1: .*ACCEPT/)[0]!)!
+    yield* Effect.all([node("n1").stop, start("n1", 17, Number(offer)), Effect.sleep("10 seconds")])
+    assert.deepStrictEqual(yield* node("n1").sql.unsafe(values).values, [[17]])
+  })))
 
 it.effect("a member that lacks a write waits for the member that acknowledged it", () =>
   inVirtualTime(Effect.gen(function*() {

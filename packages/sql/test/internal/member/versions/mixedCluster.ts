@@ -1,7 +1,7 @@
 /** In-memory members that run made-up SQLite versions, and keep their databases across restarts. */
 import { RunningClock } from "@effect-raft/testing"
 import { Context, Effect, Exit, Layer, Logger, Scope } from "effect"
-import { Locks, MemoryNetwork, MemoryStorage, Part, Raft, Replicated } from "effect-raft"
+import { Locks, MemoryNetwork, MemoryStorage, Part, Raft, RaftConfig, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { vi } from "vitest"
@@ -41,7 +41,7 @@ export const makeCluster = Effect.fnUntraced(
       return database
     })
     yield* Effect.addFinalizer(() => Effect.sync(() => spy.mockRestore()))
-    const start = Effect.fnUntraced(function*(id: string, version: number) {
+    const start = Effect.fnUntraced(function*(id: string, version: number, acceptReplay = 0) {
       starting = { id, version }
       const part = Part.make(definitionOf({ file: ":memory:" }, { sqlite: `3.${version}`, name: `Node ${version}` }))
       const options = id in versions ? { id, bootstrap: { members } } : { id }
@@ -50,6 +50,7 @@ export const makeCluster = Effect.fnUntraced(
       const node = Layer.provide(layer, [
         MemoryStorage.layerDisk(disks[id] ??= MemoryStorage.makeDisk()),
         Layer.succeed(Transport, network),
+        RaftConfig.layer({ acceptReplay }),
         Logger.layer([Logger.make(({ message }) => void logs.push(`${id}: ${message}`))])
       ])
       const services = yield* Layer.buildWithScope(Layer.fresh(node), scope)
