@@ -88,6 +88,8 @@ export interface View {
 export interface Backend {
   /** The size limit of a transaction. Only a member has it. */
   readonly maxCommandBytes?: number
+  /** Gets the cluster ID. Undefined if the cluster has none, or the member does not report it. */
+  readonly clusterId?: Effect.Effect<number | undefined, Failure>
   /** Waits until the node has applied enough of the log to satisfy the read consistency in `options`. */
   readonly catchUp: (options: ReadOptions) => Effect.Effect<void, Failure>
   /** On a member with a file, like `catchUp`, but also waits until a stale view has those rows. */

@@ -2,13 +2,15 @@
 import * as Sql from "@effect-raft/sql"
 import * as Drizzle from "@effect-raft/sql/DrizzlePromise"
 import * as Kysely from "@effect-raft/sql/Kysely"
-import { describe, expect, it, vi } from "@effect/vitest"
+import { assert, describe, expect, it, vi } from "@effect/vitest"
 import { Effect, Queue, Stream } from "effect"
 import { SqlClient } from "effect/sql"
 import { CompiledQuery } from "kysely"
 import { Migrator } from "kysely/migration"
 import { inspect } from "node:util"
 import { backends } from "../../../backends.ts"
+import { clientOf, serve } from "../../../route.ts"
+import { startMember } from "../../../singleMember.ts"
 
 type Body = (run: (sql: string) => Promise<unknown>) => Promise<unknown>
 
@@ -73,7 +75,7 @@ describe.each(backends)("a statement beside a transaction's handle on %s", (_, b
     expect(inspect((await new Migrator({ db: kysely, provider }).migrateToLatest()).error)).toContain(refusal)
   })
 
-  test("joins it if it reads", async ({ callbacks, drizzle, interfere, kysely, sql, transactions }) => {
+  test("joins it if it reads unwritten tables", async ({ callbacks, drizzle, interfere, kysely, sql, transactions }) => {
     const reads = [
       () => drizzle.all(select),
       async () => (await drizzle.batch([drizzle.all(select), drizzle.all(select)]))[1],
@@ -94,13 +96,14 @@ describe.each(backends)("a statement beside a transaction's handle on %s", (_, b
           await run("UPDATE counter SET n = 9")
         })
         expect(seen).toEqual([[{ n: 0 }], [{ n: 1 }]])
-        expect(await transaction((run) => run("UPDATE counter SET n = 5").then((): Promise<unknown> => read())))
-          .toEqual([{ n: 5 }])
+        const after = (write: string) => transaction((run) => run(write).then((): Promise<unknown> => read()))
+        expect(await after(insert)).toEqual([{ n: 9 }])
+        expect(await after("UPDATE counter SET n = 5").catch(inspect)).toContain(refusal)
       }
     }
   })
 
-  test("fails in a branch that outlives a failed transaction", async ({ drain, drizzle, transactions }) => {
+  test("runs on its own in a branch that outlives a failed transaction", async ({ drain, drizzle, transactions }) => {
     for (const transaction of transactions) {
       const gate = Promise.withResolvers<void>()
       let late: Promise<unknown> = Promise.resolve()
@@ -108,10 +111,49 @@ describe.each(backends)("a statement beside a transaction's handle on %s", (_, b
         Promise.all([late = gate.promise.then(() => drizzle.run(insert)), Promise.reject(new Error("no"))])
       )
         .catch(() => gate.resolve())
-      expect(await late.catch(inspect)).toContain(refusal)
+      await late
+      expect(await drain()).toBe(1)
     }
-    expect(await drain()).toBe(0)
   })
+
+  test("nests in the innermost level through any handle", async ({ drain, drizzle, kysely, sql }) => {
+    const failing = Effect.ignore(sql.withTransaction(Effect.andThen(sql.unsafe(insert), Effect.fail("no"))))
+    const exact = Effect.provideService(sql.withTransaction(sql.unsafe(select)), SqlClient.SafeIntegers, true)
+    await drizzle.transaction((tx) =>
+      tx.transaction(async () => {
+        await Promise.all([1, 2].map(() => tx.transaction((inner) => inner.run(insert))))
+        await Drizzle.runEffect(tx, Effect.all([failing, sql.withTransaction(sql.unsafe(insert))], { concurrency: 2 }))
+        expect(await Drizzle.runEffect(tx, exact)).toEqual([{ n: 0n }])
+      })
+    )
+    expect(await drain()).toBe(3)
+    await kysely.transaction().execute((trx) => {
+      const nest = (body: () => Promise<unknown>) => Kysely.runEffect(trx, sql.withTransaction(Effect.promise(body)))
+      return nest(() => nest(() => Kysely.runEffect(trx, Effect.andThen(failing, sql.unsafe(insert)))))
+    })
+    expect(await drain()).toBe(1)
+  })
+
+  it.live("runs on its own in another cluster", () =>
+    Effect.gen(function*() {
+      const [own, other] = yield* Effect.replicateEffect(
+        Effect.provideServiceEffect(setUp, SqlClient.SqlClient, backend),
+        2
+      )
+      assert(own !== undefined && other !== undefined)
+      const readOnly = (body: () => Promise<unknown>) =>
+        own.kysely.transaction().setAccessMode("read only").execute(body)
+      yield* Effect.promise(async () => {
+        for (const transaction of [...own.transactions, readOnly]) {
+          await transaction(() =>
+            other.drizzle.run(insert).then(() => other.drizzle.transaction((tx) => tx.run(insert)))
+          )
+          expect(await other.drain()).toBe(2)
+          expect(await transaction(() => other.drizzle.transaction(() => own.drizzle.run(insert))).catch(inspect))
+            .toContain(refusal)
+        }
+      })
+    }))
 
   test("starts a read-only transaction after it has failed", async ({ drizzle, sql }) => {
     const report = Effect.provideService(Sql.readOnly(sql.unsafe(select)), SqlClient.SqlClient, sql)
@@ -156,3 +198,19 @@ describe.each(backends)("a statement beside a transaction's handle on %s", (_, b
     expect(await drizzle.transaction(async (tx) => hasLazy(await tx.run(insert)))).toBe(true)
   })
 })
+
+it.live("rejects a write through another client of the transaction's cluster", () =>
+  Effect.gen(function*() {
+    const member = yield* startMember()
+    const { drizzle } = yield* Effect.provideService(setUp, SqlClient.SqlClient, member)
+    const remote = yield* Effect.provideServiceEffect(
+      Drizzle.make(),
+      SqlClient.SqlClient,
+      clientOf({ urls: [yield* serve(member)] })
+    )
+    yield* Effect.promise(async () => {
+      expect(await drizzle.transaction(() => remote.run(insert)).catch(inspect)).toContain(refusal)
+      expect(await remote.transaction(() => drizzle.run(insert)).catch(inspect)).toContain(refusal)
+      expect(await drizzle.transaction(() => remote.batch([remote.all(select)]))).toEqual([[{ n: 0 }]])
+    })
+  }))
