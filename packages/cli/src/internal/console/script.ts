@@ -41,13 +41,36 @@ const withAtomicDrops = (steps: ReadonlyArray<Step>): ReadonlyArray<Step> => {
   return joined
 }
 
-/** Groups a script's items into steps. Fails before anything has run if a transaction or a dot command is invalid. */
+const neverClosed = ({ line, token }: NonNullable<ReturnType<typeof SqlOperator.findUnclosed>>): Failure => {
+  const quote = `the quote ${token} is never closed`
+  const messages: Readonly<Record<string, string>> = {
+    "/*": "the comment /* is never closed",
+    "CREATE TRIGGER": "CREATE TRIGGER has no END after the semicolon of its last statement",
+    "'": `${quote}. Inside a string, write it twice, as in 'O''Brien'`
+  }
+  return nothingChanged(`line ${line}: ${messages[token] ?? quote}`)
+}
+
+const neverCommitted = (begin: Item, last: Item | undefined): Failure =>
+  nothingChanged(
+    last?.kind === "statement" && /\s(?:commit|rollback)(?:\s+transaction)?$/i.test(last.text)
+      ? `line ${last.line}: the statement has no semicolon, so the transaction from line ${begin.line} does not end`
+      : `line ${begin.line}: BEGIN has no COMMIT`
+  )
+
+/**
+ * Groups a script's items into steps. Fails before anything has run if a quote is open, or if a transaction or a dot
+ * command is invalid.
+ */
 export const plan = Effect.fnUntraced(
-  function*(script: string, parser: Pick<typeof SqlOperator, "adaptDump" | "split">) {
+  function*(script: string, parser: Pick<typeof SqlOperator, "adaptDump" | "findUnclosed" | "split">) {
     const items = yield* Effect.try({
       try: () => parser.adaptDump(parser.split(script)),
       catch: (error) => nothingChanged(`${escaped(Realms.messageOf(error))}. ${useImport}`)
     })
+    const unclosed = items.some(isQuit) ? undefined : parser.findUnclosed(script)
+    // SQLite lets the end of the input close a comment.
+    if (unclosed !== undefined && unclosed.token !== "/*") return yield* neverClosed(unclosed)
     if (items.length === 0) return yield* nothingChanged("the input has no statement")
     const steps: Array<Step> = []
     const stepOf = (item: Item): Step => ({ place: `line ${item.line}`, item })
@@ -76,9 +99,8 @@ export const plan = Effect.fnUntraced(
         open = undefined
       }
     }
-    return open === undefined
-      ? withAtomicDrops(steps)
-      : yield* nothingChanged(`line ${open.begin.line}: BEGIN has no COMMIT`)
+    if (open === undefined) return withAtomicDrops(steps)
+    return yield* unclosed === undefined ? neverCommitted(open.begin, open.body.at(-1)) : neverClosed(unclosed)
   }
 )
 
