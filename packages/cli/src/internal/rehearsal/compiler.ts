@@ -11,12 +11,25 @@ import { dirname } from "node:path"
 /** Returns an ES module. */
 type Compile = (source: string, file: string) => string
 
-/** Returns a function of a package, if the file `from` can import it. */
-const installed = (from: string, name: string, method: string) => {
-  const library: unknown = Option.getOrUndefined(Option.liftThrowable(() => createRequire(from)(name))())
-  const found = Predicate.hasProperty(library, method) ? library[method] : undefined
+const orUndefined = (load: () => unknown): unknown => Option.getOrUndefined(Option.liftThrowable(load)())
+
+const methodOf = (owner: unknown, method: string) => {
+  const found = Predicate.hasProperty(owner, method) ? owner[method] : undefined
   return Predicate.isFunction(found) ? found : undefined
 }
+
+/** Returns a function of a package, if the file `from` can import it. */
+const installed = (from: string, name: string, method: string) =>
+  methodOf(orUndefined(() => createRequire(from)(name)), method)
+
+/** Returns `transpileModule` of TypeScript 7.1 or later. It starts a process, which ends with this one. */
+const nativeTranspiler = (from: string) => {
+  const api = orUndefined(() => new (createRequire(from)("typescript/sync").API)())
+  return methodOf(api, "transpileModule")?.bind(api)
+}
+
+/** `ModuleKind.ESNext`, `ScriptTarget.ES2022` and `JsxEmit.ReactJSX`. TypeScript 7 crashes on their names. */
+const output = { module: 99, target: 9, jsx: 4 }
 
 /** Returns the compiler of the application that contains the file `from`. */
 export const find = (from: string): Compile | undefined => {
@@ -41,13 +54,14 @@ export const find = (from: string): Compile | undefined => {
       }).code
   }
 
-  // TypeScript 7 lacks this function.
-  const transpile = installed(from, "typescript", "transpileModule")
+  const transpile = installed(from, "typescript", "transpileModule") ?? nativeTranspiler(from)
   return transpile && ((source, fileName) => {
-    const compilerOptions = { ...optionsOf(fileName), module: "esnext", target: "es2022", jsx: "react-jsx" }
-    const { diagnostics, outputText } = transpile(source, { fileName, compilerOptions, reportDiagnostics: true })
+    const compilerOptions = { ...optionsOf(fileName), ...output }
+    const { diagnostics = [], outputText } = transpile(source, { fileName, compilerOptions, reportDiagnostics: true })
     const [error] = diagnostics
     if (error === undefined) return outputText
-    throw new SyntaxError(`${fileName}:${source.slice(0, error.start).split("\n").length}: ${error.messageText}`)
+    // TypeScript 7 has renamed both fields.
+    const line = source.slice(0, error.start ?? error.pos).split("\n").length
+    throw new SyntaxError(`${fileName}:${line}: ${error.messageText ?? error.text}`)
   })
 }
