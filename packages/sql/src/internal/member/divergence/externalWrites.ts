@@ -2,9 +2,9 @@
  * Responds to a transaction that another SQLite connection has committed to this member's file.
  *
  * The file is then suspect until a quorum reports the same hash of all rows as this member. Meanwhile, the member
- * acknowledges a write only if a quorum reports the same outcome, and supplies no backup. If the rows differ, the divergence check rebuilds the
- * member. The file is not treated as damaged, because the external transaction may be harmless, or may have run on
- * every member.
+ * acknowledges a write only if a quorum reports the same outcome, and supplies no backup. If the rows differ, the
+ * divergence check rebuilds the member. The file is not treated as damaged, because the external transaction may be
+ * harmless, or may have run on every member.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
