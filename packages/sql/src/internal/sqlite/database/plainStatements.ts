@@ -1,7 +1,7 @@
 /**
  * Recognizes the plain statements: those that store and compare given values, and so have the same effect with every
- * SQLite version. Versions differ in how they convert between real numbers and text, in their functions, in the order in
- * which they visit rows, and in the syntax that they accept.
+ * SQLite version. Versions differ in how they convert between real numbers and text, in their functions, in the order
+ * in which they visit rows, and in the syntax that they accept.
  *
  * The compiled program shows what a statement computes, also in defaults, constraints, indexes and foreign key actions.
  * The text shows where values come from. An unrecognized statement is not plain.

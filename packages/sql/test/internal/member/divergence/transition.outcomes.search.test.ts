@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { DatabaseSync } from "node:sqlite"
 import { Consistency } from "../../../../src/internal/client/connection/connection.ts"
 import { inVirtualTime, makeCluster } from "../versions/mixedCluster.ts"
 
@@ -116,6 +117,13 @@ it.effect.each([
     assert.deepStrictEqual(yield* everywhere("SELECT n FROM u"), [[15], [15], [15]])
   })))
 
+/** A start would set such a file aside, which the stores of these members do not do. */
+const isMarkedForDiscard = (file: Uint8Array): boolean => {
+  using database = new DatabaseSync(":memory:")
+  database.deserialize(file)
+  return database.prepare("SELECT 1 FROM effect_raft WHERE log < 0").get() !== undefined
+}
+
 /** Stops the members after an acknowledged write, and gives those in `behind` a file without it. */
 const loseLastWrite = Effect.fnUntraced(
   function*(ids: ReadonlyArray<string>, behind: ReadonlyArray<string>, delay = 0, write = insert) {
@@ -186,7 +194,9 @@ it.effect.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"] }])(
       for (const id of ids) yield* start(id, 17)
       yield* Effect.sleep("20 seconds")
       const [, offer, first] = /RAFT_ACCEPT_REPLAY=(\d+) .* entr\w+ (\d+)/.exec(logged(/^n1: .*ACCEPT/)[0]!)!
-      yield* Effect.andThen(node("n1").stop, start("n1", 17, Number(first) - 1))
+      yield* node("n1").stop
+      assert.isFalse(isMarkedForDiscard(files.get("n1")!))
+      yield* start("n1", 17, Number(first) - 1)
       yield* Effect.flip(Effect.delay(node("n1").sql.unsafe(values), "20 seconds"))
       yield* Effect.all([node("n1").stop, start("n1", 17, Number(offer)), Effect.sleep("1 minute")])
       assert.deepStrictEqual(yield* everywhere(values), ids.map(() => [15, 7, 17]))
