@@ -27,6 +27,12 @@ const isolatedFiles = files.filter(isIsolated)
 const filesOf = (name: Tier): Array<string> =>
   files.filter((file) => tierThatRuns(file, isComplete) === name && !isolatedFiles.includes(file))
 
+/**
+ * Node loads these packages itself in a search, which saves a sixth of its CPU time: Vitest puts a getter in each call
+ * across modules. A search thus cannot replace their exports. They embed no worker.
+ */
+const loadedByNode = { server: { deps: { external: [/\/packages\/(?:raft|stores|testing)\/src\//] } } }
+
 export default defineConfig({
   // Nodes in a test's own process start their workers as installed packages do, which takes a third of the time.
   plugins: [{
@@ -37,7 +43,7 @@ export default defineConfig({
   }],
   test: {
     projects: [
-      ...tiers.map((name) => ({ name, include: filesOf(name) })),
+      ...tiers.map((name) => ({ name, include: filesOf(name), ...name === "search" && loadedByNode })),
       { name: "system-isolated", include: isolatedFiles, isolate: true }
     ].map((test) => ({ extends: true, test })),
     globalSetup: ["test/fixtures/runFolder.ts"],
