@@ -35,7 +35,7 @@ type Case = readonly [sql: string, ...params: ReadonlyArray<Value>]
 
 const shared = open()
 
-it.each<Case>([
+it.for<Case>([
   ["INSERT INTO t (label, n, price) VALUES (?, ?, ?), ('v1.5 | limit', -1, x'00')", "10.0.0.1", 350, 2n ** 62n],
   ["INSERT INTO t (label) VALUES (?) RETURNING *", "9223372036854775807"],
   ["INSERT INTO t (id, n) VALUES (1, 2) ON CONFLICT (id) DO UPDATE SET n = t.n + excluded.n, label = excluded.label"],
@@ -48,11 +48,11 @@ it.each<Case>([
   ["CREATE INDEX by_n ON t (n)"],
   ["ALTER TABLE t ADD COLUMN more TEXT NOT NULL DEFAULT ''"],
   ["DROP TABLE child"]
-])("is plain: %s", (sql, ...params) => {
+])("is plain: %s", ([sql, ...params]) => {
   assert.isTrue(isPlain(shared, command(request(sql, ...params))))
 })
 
-it.each<Case>([
+it.for<Case>([
   ["INSERT INTO t (label) VALUES (?)", 1.1 * 3],
   ["INSERT INTO t (label) VALUES (?)", 1_234_567_890_123_456],
   ["INSERT INTO t (price) VALUES (?)", "0.1"],
@@ -89,7 +89,7 @@ it.each<Case>([
   ["ALTER TABLE t ADD CHECK (n > 0)"],
   ["INSERT INTO t OF ANOTHER VERSION"],
   ["ANALYZE"]
-])("is not plain: %s %s", (sql, ...params) => {
+])("is not plain: %s %s", ([sql, ...params]) => {
   assert.isFalse(isPlain(shared, command(request(sql, ...params))))
 })
 
