@@ -32,7 +32,7 @@ export class SchemaCopy {
   readonly definitions: ReadonlyArray<Definition>
   /** Whether a definition has the conflict clause `FAIL`, with which a failed write keeps rows. */
   readonly hasFailClause: boolean
-  /** Undefined if this process's SQLite rejects a definition. */
+  /** Undefined if this process has no SQLite, or if its SQLite rejects a definition. */
   readonly #database: DatabaseSync | undefined
   /** The definition of each table and view. */
   readonly #texts = new Map<string, string>()
@@ -42,12 +42,13 @@ export class SchemaCopy {
   constructor(definitions: ReadonlyArray<Definition>) {
     this.definitions = definitions
     this.hasFailClause = definitions.some(([, , sql]) => /\bfail\b/i.test(sql))
-    const database = new (sqlite().DatabaseSync)(":memory:", { enableDoubleQuotedStringLiterals: true })
+    let database: DatabaseSync | undefined
     try {
+      database = new (sqlite().DatabaseSync)(":memory:", { enableDoubleQuotedStringLiterals: true })
       for (const definition of definitions) this.#create(database, definition)
       this.#database = database
     } catch {
-      database.close()
+      database?.close()
     }
   }
 

@@ -4,6 +4,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
 import { SqlClient } from "effect/sql"
 import { inspect } from "node:util"
+import { vi } from "vitest"
 import { backends } from "../../../backends.ts"
 import { checkJoinedQueries } from "../../../joinedQueries.ts"
 import { clientOf, serve } from "../../../route.ts"
@@ -60,15 +61,29 @@ const withoutSchema = startMember().pipe(
   Effect.flatMap((url) => clientOf({ urls: [url] }))
 )
 
+const comparesResults = async (db: Drizzle.Database) => {
+  await db.transaction(async (tx) => {
+    await tx.run(insert)
+    expect(await db.all(select)).toEqual([{ n: 0 }])
+    expect(await db.all("SELECT * FROM log").catch(inspect)).toContain(refusal)
+  })
+  expect(await db.all("SELECT * FROM log")).toEqual([{ n: 1 }])
+}
+
 test(
   "compares a query's result with the committed one if the client may not read the schema",
   withoutSchema,
-  async (db) => {
-    await db.transaction(async (tx) => {
-      await tx.run(insert)
-      expect(await db.all(select)).toEqual([{ n: 0 }])
-      expect(await db.all("SELECT * FROM log").catch(inspect)).toContain(refusal)
-    })
-    expect(await db.all("SELECT * FROM log")).toEqual([{ n: 1 }])
-  }
+  comparesResults
 )
+
+const remote = startMember().pipe(
+  Effect.flatMap((sql) => serve(sql)),
+  Effect.flatMap((url) => clientOf({ urls: [url] }))
+)
+
+test("compares a query's result with the committed one if the client has no node:sqlite", remote, async (db) => {
+  const { getBuiltinModule } = process
+  using _ = vi.spyOn(process, "getBuiltinModule")
+    .mockImplementation((id) => id === "node:sqlite" ? undefined : getBuiltinModule(id))
+  await comparesResults(db)
+})
