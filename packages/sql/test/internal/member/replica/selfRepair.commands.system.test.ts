@@ -27,12 +27,14 @@ it.effect("scans leave a reserved transaction open, and finish although a reserv
   const rollbacks = [vi.spyOn(Database.prototype, "apply"), vi.spyOn(Database.prototype, "contents")]
   const count = () => rollbacks.reduce((sum, { mock }) => sum + mock.calls.length, 0)
   const counts: Array<number> = []
+  const isCounting = Deferred.makeUnsafe<void>()
   const transaction = withPurpose(
     "interactive",
     Effect.gen(function*() {
       // A range that was ahead of this reservation may still be in flight.
       yield* Effect.andThen(increment, Effect.sleep(100))
       const before = count()
+      yield* Deferred.succeed(isCounting, undefined)
       yield* Effect.delay(increment, 1000)
       counts.push(count() - before)
     })
@@ -43,7 +45,7 @@ it.effect("scans leave a reserved transaction open, and finish although a reserv
         WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 17) SELECT zeroblob(1 << 20) FROM n`))
       yield* network.change({ delay: [5, 5] })
       yield* Effect.replicateEffect(Effect.forkChild(Effect.forever(leader.run(transaction))), 2)
-      yield* Effect.sleep(500)
+      yield* Effect.andThen(Deferred.await(isCounting), Effect.sleep(500))
       const [repair] = repairs
       assert(repair instanceof SelfRepair)
       const scan = yield* Effect.forkChild(Effect.isSuccess(repair.compare()))
