@@ -7,11 +7,16 @@ import { joinsByName, sourcesOf } from "../../statements/parsing/fromClauses.ts"
 import { foldCase, quote, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
 import { memoize } from "../../statements/parsing/statementKind.ts"
 
-/** Selects the definitions in an order in which they can be created. A virtual table creates its shadow tables. */
-export const definitionsQuery = `SELECT name, type, sql FROM sqlite_schema WHERE sql NOT NULL
-  ORDER BY sql NOT LIKE 'CREATE VIRTUAL%', type NOT IN ('table', 'view'), name, type`
+/** Becomes part of a transaction, so it calls no function: see `plainStatements.ts`. */
+export const definitionsQuery = "SELECT name, type, sql FROM sqlite_schema WHERE sql NOT NULL ORDER BY name, type"
 
 export type Definition = readonly [name: string, type: string, sql: string]
+
+/** The order in which definitions can be created. A virtual table creates its shadow tables. */
+const rankOf = ([, type, sql]: Definition): number => {
+  if (sql.startsWith("CREATE VIRTUAL")) return 0
+  return type === "table" || type === "view" ? 1 : 2
+}
 
 /** Names in lower case. Undefined if they are unknown, as for a statement that does not compile. */
 export type Tables = ReadonlySet<string> | undefined
@@ -45,7 +50,7 @@ export class SchemaCopy {
     let database: DatabaseSync | undefined
     try {
       database = new (sqlite().DatabaseSync)(":memory:", { enableDoubleQuotedStringLiterals: true })
-      for (const definition of definitions) this.#create(database, definition)
+      for (const definition of definitions.toSorted((a, b) => rankOf(a) - rankOf(b))) this.#create(database, definition)
       this.#database = database
     } catch {
       database?.close()

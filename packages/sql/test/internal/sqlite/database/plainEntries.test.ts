@@ -1,4 +1,5 @@
 import { assert, it } from "vitest"
+import { definitionsQuery } from "../../../../src/internal/client/transactions/schemaCopy.ts"
 import { batchOf } from "../../../../src/internal/sqlite/database/committedBatch.ts"
 import { groupsOf } from "../../../../src/internal/sqlite/database/plainEntries.ts"
 import { MemoryStore } from "../../../../src/internal/sqlite/stores/memoryStore.ts"
@@ -43,6 +44,7 @@ it.for<Case>([
   ["UPDATE t SET code = 5 WHERE id = 1"],
   ["DELETE FROM t WHERE n BETWEEN 1 AND id AND label <> ? RETURNING id", "ada"],
   ["SELECT count(*) FROM t"],
+  [definitionsQuery],
   ["INSERT INTO missing VALUES (1)"],
   ["CREATE TABLE u (name VARCHAR(20) DEFAULT (datetime('now')))"],
   ["CREATE INDEX by_n ON t (n)"],
