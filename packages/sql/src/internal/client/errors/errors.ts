@@ -1,4 +1,5 @@
 /** Maps failures to `SqlError` reasons, according to whether the write did not happen or may have happened. */
+import { NotLeader } from "effect-raft/RaftError"
 import { MissingService } from "effect-raft/shared/MissingService"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -83,6 +84,13 @@ export const OnOutage = Context.Reference<() => void>("@effect-raft/sql/OnOutage
 export const describeFailure = (cause: Failure): string =>
   cause._tag === "Unknown" ? cause.unreachable?.message ?? "the cluster did not respond in time" : cause.message
 
+/** The HTTP servers have rejected the client's headers. That is no outage, because waiting does not end it. */
+export class Denied extends NotLeader {
+  readonly isDenial = true
+}
+
+export const isDenial = (cause: Failure): boolean => "isDenial" in cause
+
 /** Whether a remote client has found no member that serves SQL. */
 const isUnserved = (cause: Failure): boolean => cause instanceof MissingService && cause.kind === "Unsupported"
 
@@ -95,7 +103,7 @@ export const unavailable = (cause: Failure): Failed =>
         "and connect with Replicated.client"
       return fail(new SqlError.AuthorizationError({ cause, message }))
     }
-    if (cause._tag !== "Fatal") report()
+    if (cause._tag !== "Fatal" && !isDenial(cause)) report()
     return fail(new SqlError.LockTimeoutError({ cause, message: `nothing was written: ${describeFailure(cause)}` }))
   })
 

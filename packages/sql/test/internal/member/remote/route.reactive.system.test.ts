@@ -1,12 +1,13 @@
 /** `sql.reactive` over `Sql.layerHttp`. */
 import type * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
-import { Effect, Queue, Stream } from "effect"
+import { Effect, Exit, Queue, Scope, Stream } from "effect"
 import type { SqlClient } from "effect/sql"
+import { createServer } from "node:http"
 import { join } from "node:path"
 import { temporaryDirectory } from "../../../../../../test/fixtures/temporaryDirectory.ts"
 import * as Failover from "../../../../src/internal/client/remote/failover.ts"
-import { clientOf, serve } from "../../../route.ts"
+import { clientOf, serve, urlOf } from "../../../route.ts"
 import { startMember } from "../../../singleMember.ts"
 
 const start = Effect.fnUntraced(function*(allows: Sql.RouteOptions["allows"], file = ":memory:") {
@@ -69,6 +70,36 @@ it.live("a query fails once its client may no longer read, and that client recei
     const error = yield* Effect.timeout(Effect.flip(revoking), "10 seconds")
     assert.strictEqual(error.reason._tag, "AuthorizationError")
     assert.hasAllKeys(yield* poll(), ["_tag", "refusal"])
+  }))
+
+it.live("a query reruns after its client has failed over", () =>
+  Effect.gen(function*() {
+    const { member, urls } = yield* start(["read"])
+    const first = yield* Scope.fork(yield* Effect.scope)
+    // This member has another feed, so the client's cursor means nothing to the member that takes over.
+    const lost = yield* Scope.provide(start(["read"]), first)
+    const sql = yield* clientOf({ urls: [...lost.urls, ...urls] })
+    yield* member`UPDATE t SET n = 1`
+    const results = yield* sql.reactiveMailbox(["t"], valueOf(sql))
+    assert.strictEqual(yield* Queue.take(results), 0)
+    yield* Scope.close(first, Exit.void)
+    assert.strictEqual(yield* Effect.timeout(Queue.take(results), "10 seconds"), 1)
+  }))
+
+it.live("a query fails once the server rejects the client's headers", () =>
+  Effect.gen(function*() {
+    const { urls } = yield* start(["read"])
+    const expired = createServer((_, response) => void response.writeHead(401).end())
+    yield* Effect.acquireRelease(
+      Effect.callback<void>((resume) => void expired.listen(0, "127.0.0.1", () => resume(Effect.void))),
+      () => Effect.sync(() => expired.close().closeAllConnections())
+    )
+    const sql = yield* clientOf({ urls })
+    // The client reads this array for each request.
+    const expire = Effect.sync(() => urls[0] = urlOf(expired))
+    const expiring = Stream.runForEach(sql.reactive(["t"], valueOf(sql)), () => expire)
+    const error = yield* Effect.timeout(Effect.flip(expiring), "10 seconds")
+    assert.include(error.message, "HTTP status 401")
   }))
 
 it.live("a query reports a defect of the client's headers", () =>
