@@ -45,7 +45,9 @@ const isAboutNames = (message: string): boolean =>
   /^no such (?:table|column|index)|already exists$|has no column named|^duplicate column name/.test(message)
 
 /** The words with which a statement can choose between rows. */
-const choosing = words("select join limit with group distinct")
+const choosing = words("select join with group distinct")
+/** The opcodes with which a program visits more than one row. `Gosub` serves each alternative of an `OR`. */
+const loops = ["Next", "Prev", "Gosub"]
 const operators = words("+ - * / %")
 const beforeOperand = words("( , = < > . select returning and between")
 
@@ -141,8 +143,9 @@ export class PlainStatements {
       const setsKey = opcodes.has("NoConflict") ||
         assignments.some(([target]) => /^(?:_?rowid_?|oid|\()$/.test(unquoted(target))) ||
         columns.some(({ isKey, name }) => isKey && assignments.some(([target]) => unquoted(target) === name))
-      // Whether several rows can change a unique key depends on their order.
-      if (first === "update" && setsKey && (opcodes.has("Next") || opcodes.has("Prev"))) return false
+      // The order of several rows decides which of them a limit selects, and whether they can change a unique key.
+      const usesOrder = others.includes("limit") || first === "update" && setsKey
+      if (usesOrder && loops.some((opcode) => opcodes.has(opcode))) return false
       if (rest.some(isArithmetic) || comparesTypes(rest, columns)) return false
       return assignments.every((each) => isPlainAssignment(each, columns))
     })

@@ -38,7 +38,7 @@ const entries = (first: number, last: number): string => first < last ? `entries
 /** Offers the setting that overrides a refusal. `last` is the last entry to replay. */
 export const howToAccept = ({ from }: Versions.Refusal, last: number): string =>
   `RAFT_ACCEPT_REPLAY=${last} accepts this version's results for ${entries(from, last)}, ` +
-  "which `effect-raft sql log` lists"
+  "which `effect-raft sql log DIR/raft` lists"
 
 export const acceptedWarning = ({ from, reason }: Versions.Refusal, last: number): string =>
   `entry ${from} is replayed, although ${reason}. RAFT_ACCEPT_REPLAY accepts that up to entry ${last}. ` +
