@@ -40,10 +40,11 @@ export interface Run {
 
 /** Stores the rows that a successful run has changed. */
 export const save = (migrationsTable: string, { files, recorded, records, unverified }: Run) => {
+  const known = [...records, ...recorded]
   const updated = records.flatMap((record) => {
     const digest = record.digest ??
       (unverified.find(({ id }) => id === record.id) ?? files.find((file) => sameText(file, record)))?.digest()
-    const wasMissing = isMissing(files, record)
+    const wasMissing = isMissing(files, known, record)
     return digest === record.digest && wasMissing === record.wasMissing ? [] : [{ ...record, digest, wasMissing }]
   })
   const added = recorded.map(({ digest, hash, id }) => ({ id, hash, digest: digest(), wasMissing: false }))

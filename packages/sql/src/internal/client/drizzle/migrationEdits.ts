@@ -18,7 +18,7 @@ export interface Applied {
  *
  * - `unverified`: its text differs, and no record has a digest
  * - `filled`: it had no statement when it was recorded
- * - `squashed`: it replaces adjacent files, which have been removed since the previous run
+ * - `squashed`: it may replace adjacent files with statements, which have been removed since the previous run
  * - `edited`: it has other statements
  */
 export type Edit = "unverified" | "filled" | "squashed" | "edited"
@@ -30,25 +30,34 @@ export const sameText = (file: MigrationFile, record: Applied): boolean => file.
 export const sameStatements = (file: MigrationFile, record: Applied): boolean =>
   sameText(file, record) || record.digest !== undefined && file.digest() === record.digest
 
-export const isMissing = (files: Files, record: Applied): boolean =>
-  !files.some((file) => file.id === record.id || sameText(file, record))
+/** Whether a record has no file. A file with its text counts, unless that file's own ID is among the `known`. */
+export const isMissing = (files: Files, known: ReadonlyArray<{ readonly id: string }>, record: Applied): boolean =>
+  !files.some((file) => file.id === record.id || sameText(file, record) && !known.some(({ id }) => id === file.id))
 
-/** Returns a function that decides whether one of the `changed` files is a squash. */
+/** Returns a function that compares one of the `changed` files with the removed files beside it. */
 const squashes = (files: Files, changed: Files, records: ReadonlyArray<Applied>) => {
   const present = new Set(files.map(({ id }) => id))
-  const removed = new Set(records.filter((each) => !each.wasMissing && isMissing(files, each)).map(({ id }) => id))
+  const removed = Map.groupBy(
+    records.filter((each) => !each.wasMissing && isMissing(files, records, each) && each.digest !== digestOf("")),
+    ({ id }) => id
+  )
   // After a merge, the order of application differs from that of the times.
   const orders = [records, records.toSorted((one, other) => one.time - other.time)]
     .map((order) => [...new Set(order.map(({ id }) => id))].filter((id) => present.has(id) || removed.has(id)))
-  return (file: MigrationFile) =>
-    orders.some((order) => {
+  return (file: MigrationFile) => {
+    const sides = orders.map((order) => {
       const at = order.indexOf(file.id)
-      const isRemoved = (offset: number) => removed.has(order[at + offset] ?? "")
+      const [before = [], after = []] = [-1, 1].map((offset) => removed.get(order[at + offset] ?? ""))
       const next = order.slice(at + 1).find((id) => present.has(id))
       // A rollback also removes the last files, and a changed file after the gap is the squash itself.
       const ownsGap = next === undefined ? file === files[0] : !changed.some(({ id }) => id === next)
-      return isRemoved(-1) || isRemoved(1) && ownsGap
+      return { adjacent: [...before, ...after], fillsGap: before.length > 0 || after.length > 0 && ownsGap }
     })
+    return {
+      isCopy: sides.some(({ adjacent }) => adjacent.some((record) => sameStatements(file, record))),
+      isSquash: sides.some(({ fillsGap }) => fillsGap)
+    }
+  }
 }
 
 /** `applied` holds those of the `files` that have a record with their ID. */
@@ -62,16 +71,18 @@ export const editsOf = (
   const changed = applied.filter((file) =>
     ![sameText, sameStatements].some((rule) => recordsOf(file).some((record) => rule(file, record)))
   )
-  const isSquash = squashes(files, changed, records)
+  const compare = squashes(files, changed, records)
   const editOf = (file: MigrationFile): Edit => {
     // Files from two branches can have the same time.
     const twins = applied.filter((other) => other !== file && other.id === file.id)
     const own = recordsOf(file).filter((record) => !twins.some((twin) => sameStatements(twin, record)))
     const allHave = (digest: string | undefined) => own.length > 0 && own.every((each) => each.digest === digest)
     if (allHave(undefined)) return "unverified"
-    if (!allHave(digestOf(""))) return isSquash(file) ? "squashed" : "edited"
+    const { isCopy, isSquash } = compare(file)
+    if (isCopy) return "squashed"
+    if (!allHave(digestOf(""))) return isSquash ? "squashed" : "edited"
     // Beside removed files, the new statements may be theirs or not. The first file must have theirs.
-    if (isSquash(file)) return file === files[0] ? "squashed" : "edited"
+    if (isSquash) return file === files[0] ? "squashed" : "edited"
     // Rebuilding a table would lose the columns that later files have added.
     return file !== applied.at(-1) && tablesOf(file.text, "drop").length > 0 ? "edited" : "filled"
   }

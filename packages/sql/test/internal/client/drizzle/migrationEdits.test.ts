@@ -36,6 +36,11 @@ const create = "CREATE TABLE log (step);"
 const add = (steps: string) => [...steps].map((step) => `INSERT INTO log VALUES ('${step}');`).join("\n")
 const [a, b, c] = [add("a"), add("b"), add("c")]
 const empty = "-- Custom SQL migration file, put your code below! --"
+const table = "CREATE TABLE other (x, y);"
+const index = "CREATE UNIQUE INDEX IF NOT EXISTS steps ON log (step);"
+const column = "ALTER TABLE log ADD note;"
+const rebuild = (columns: string) =>
+  `CREATE TABLE __new_log (${columns}); DROP TABLE log; ALTER TABLE __new_log RENAME TO log;`
 
 /** A deploy that starts, one that is refused, or SQL. `accept` runs the `INSERT` of the last refusal. */
 type Step = Files | readonly [files: Files, refusal: RegExp] | string
@@ -104,6 +109,50 @@ const histories: ReadonlyArray<readonly [name: string, log: string, ...steps: Ar
   ["a squash into an earlier file", "abc", { 1: create, 2: a, 3: b, 4: c }, { 1: create, 2: a + b, 4: c }],
   ["a squash into an empty file", "a", { 1: create, 2: a, 3: empty }, { 3: create + a }],
   ["a squash of a merge", "ba", { 1: create, 3: b }, { 1: create, 2: a, 3: b }, { 1: create, 2: b + a }],
+  ["an edit beside a removed empty file", "a", { 1: create, 2: empty, 3: a }, [{ 1: create, 3: a + b }, edited(3)]],
+  ["a new table in place of a file", "a", { 1: create, 2: a }, [{ 1: create + table }, edited(1)]],
+  [
+    "additions to a squash",
+    "ab",
+    { 1: create, 2: a, 3: b },
+    [{ 1: create, 3: b + table }, edited(3)],
+    [{ 3: create + a + b + index }, edited(3)],
+    [{ 3: create + a + b + column }, edited(3)],
+    [{ 3: "CREATE TABLE log (step, note)" }, edited(3)],
+    [{ 3: create + rebuild("step, note") }, edited(3)],
+    [{ 3: `${create} DROP TABLE IF EXISTS other; ${table}` }, edited(3)],
+    [{ 3: create + a + b + table, 4: "DROP TABLE other" }, edited(3)],
+    "accept",
+    { 3: create + a + b + table }
+  ],
+  [
+    "a regenerated squash",
+    "",
+    { 1: create, 2: column + index, 3: "ALTER TABLE log ADD É AS (1)" },
+    { 3: `CREATE TABLE "Log" (step DEFAULT (max(1, 2)), \`Note\`, É AS (1), CHECK (1), UNIQUE (step, note));${index}` }
+  ],
+  ...[
+    [table, "DROP TABLE other"],
+    [table, "ALTER TABLE other RENAME TO renamed"],
+    [table, "ALTER TABLE other DROP COLUMN x; ALTER TABLE other RENAME y TO z"],
+    [index, "DROP INDEX IF EXISTS main.steps"],
+    [index + column, rebuild("step")],
+    ["CREATE TEMP TABLE t (x); CREATE INDEX i ON t (x);", "CREATE TABLE IF NOT EXISTS log (unused)"]
+  ].flatMap(([first = "", second = ""]): typeof histories => [
+    [`a squash with ${second}`, "", { 1: create, 2: first, 3: second }, { 3: create + first + second }],
+    [`a squash before ${second}`, "", { 1: create, 2: first, 3: second }, { 2: create + first, 3: second }]
+  ]),
+  [
+    "a squash that ends in an empty file, and an edit",
+    "a",
+    { 1: create, 2: a, 3: empty },
+    { 1: create, 3: a },
+    [{ 1: create, 3: a + b }, edited(3)]
+  ],
+  ["a squash with an empty file's comment", "a", { 1: create, 2: a, 3: "", 4: empty }, { 1: create, 4: a + empty }],
+  ["a squash that starts with an empty file", "a", { 1: create, 2: empty, 3: a }, { 1: create, 2: a }],
+  ["a file filled like its neighbour", "aa", { 1: create, 2: a, 3: empty }, { 1: create, 2: a, 3: a }],
+  ["a filled file beside a removed empty one", "a", { 1: create, 2: "", 3: empty }, { 1: create, 3: a }],
   ["an edit beside a squash", "ab", { 1: create, 2: a, 3: b }, [{ 1: create + c, 3: a + b }, edited(1)]],
   ["an edit with a rollback", "ab", { 1: create, 2: a, 3: b }, [{ 1: create, 2: c }, edited(2)]],
   ["an edit after a rollback", "a", { 1: create, 2: a }, { 1: create }, [{ 1: create + b }, edited(1)]],
@@ -142,8 +191,8 @@ layer(RaftNode.layerMemory([Sql.service()]))("an applied migration", (it) => {
     for (const [name, log, ...steps] of histories) {
       it.effect(`in ${layout} runs once or stops the start after ${name}`, () =>
         Effect.gen(function*() {
-          for (const table of ["log", "__drizzle_migrations", "__drizzle_migrations_digests"]) {
-            yield* query(`DROP TABLE IF EXISTS ${table}`)
+          for (const each of ["log", "other", "renamed", "__drizzle_migrations", "__drizzle_migrations_digests"]) {
+            yield* query(`DROP TABLE IF EXISTS ${each}`)
           }
           let message = ""
           for (const step of steps) {
