@@ -63,7 +63,7 @@ export const lacksChangesOf = Effect.fnUntraced(function*(text: string, later: R
   let items: ReadonlyArray<Item> = []
   for (const tokens of statementsIn(text)) items = [...leftBy(items, tokens), ...createdBy(tokens)]
   for (const tokens of later.flatMap(statementsIn)) items = leftBy(items, tokens)
-  const rows = yield* sql.unsafe("SELECT name FROM sqlite_schema WHERE type IN ('table', 'index')").values
+  const rows = yield* sql.unsafe("SELECT name FROM sqlite_schema WHERE type IN ('table', 'index') ORDER BY name").values
   const lower = (name: unknown) => String(name).toLowerCase()
   const names = rows.map(([name]) => lower(name))
   for (const [table, own] of Map.groupBy(items, (item) => item.table)) {
