@@ -122,8 +122,8 @@ export const identity: ReadonlyArray<Row> = [
   {
     name: "route-ignores-allows",
     file: "raft/authorization.ts",
-    find: "if (!isAllowed(use)) throw",
-    replace: "if (false && !isAllowed(use)) throw",
+    find: "if (!isAllowed(use, caller)) throw",
+    replace: "if (false && !isAllowed(use, caller)) throw",
     removes: "restricts HTTP clients to what their route allows",
     test: "packages/raft/test/internal/hosting/authorization.system.test.ts"
   },

@@ -7,6 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
+import type { Caller } from "../../Transport.ts"
 import { readRequest } from "../remote/protocol/clientMessages.ts"
 import type { Channel, RequestServer } from "../remote/server/clientServer.ts"
 import { PolicyDefect } from "../remote/server/defectReports.ts"
@@ -25,6 +26,11 @@ export interface Use {
   readonly name: string
   /** The decoded payload, as the handler receives it. Undefined for the change feed. */
   readonly payload: unknown
+  /**
+   * The client's identity, from the certificate that the node has verified. It is absent without mutual TLS, and on an
+   * HTTP route. A shared secret gives no identity, and neither does the ID that a client chooses.
+   */
+  readonly caller?: Caller
 }
 
 /**
@@ -127,26 +133,45 @@ export const limit = (
   const permits = typeof allowed === "function"
     ? (use: Use) => accepts(allowed, use)
     : ({ name, service }: Pick<Use, "name" | "service">) => names.includes(service) || names.includes(name)
-  const isAllowed = (use: Use): boolean =>
-    permits(use) || queuesNeeding(use, queues).some((queue) => permits(wholeUse(queue)))
-  const check = (use: Use): void => {
-    if (!isAllowed(use)) throw new Error(`${clients} may not use ${use.name}${hint}`)
+  const isAllowed = (use: Use, caller: Caller | undefined): boolean => {
+    const asks = (use: Use) => permits(caller === undefined ? use : { ...use, caller })
+    return asks(use) || queuesNeeding(use, queues).some((queue) => asks(wholeUse(queue)))
   }
-  const isPartAllowed = (id: string): boolean => {
+  const isPartAllowed = (id: string, caller: Caller | undefined): boolean => {
     try {
-      return isAllowed(wholeUse(id))
+      return isAllowed(wholeUse(id), caller)
     } catch {
       return false
     }
   }
-  const services = new Map([...server.services].map(([id, service]) => [id, limitOne(id, service, check)]))
+  const servicesOf = oncePerCaller((caller) => {
+    const check = (use: Use): void => {
+      if (!isAllowed(use, caller)) throw new Error(`${clients} may not use ${use.name}${hint}`)
+    }
+    return new Map([...server.services].map(([id, service]) => [id, limitOne(id, service, check)]))
+  })
   // A predicate is assumed to permit some commands.
-  const mayCommand = typeof allowed === "function" || hasCommands(services, parts, names) ||
+  const mayCommand = typeof allowed === "function" || hasCommands(server.services, parts, names) ||
     [...queues.values()].some((queue) => names.includes(queue))
-  return (request, channel) =>
-    !mayCommand && opensSession(request)
-      ? Effect.succeed(withoutSession)
-      : server.answer(request, { ...channel, services, parts: new Map([...parts].filter(([id]) => isPartAllowed(id))) })
+  return (request, channel) => {
+    if (!mayCommand && opensSession(request)) return Effect.succeed(withoutSession)
+    // Optimization: an allowlist ignores the caller, so all clients share its services.
+    const caller = typeof allowed === "function" ? channel.caller : undefined
+    const allowedParts = new Map([...parts].filter(([id]) => isPartAllowed(id, caller)))
+    return server.answer(request, { ...channel, services: servicesOf(caller), parts: allowedParts })
+  }
+}
+
+/** Keeps each caller's services for as long as its connection keeps the caller. */
+const oncePerCaller = (make: (caller: Caller | undefined) => Services): typeof make => {
+  const anonymous = make(undefined)
+  const known = new WeakMap<Caller, Services>()
+  return (caller) => {
+    if (caller === undefined) return anonymous
+    const services = known.get(caller) ?? make(caller)
+    known.set(caller, services)
+    return services
+  }
 }
 
 const limitOne = (id: string, service: ServedService, check: (use: Use) => void): ServedService => {
