@@ -129,5 +129,5 @@ it.each(Object.entries({
   "an item": Schema.Struct({ jobs: Outbox.schema(Jobs) })
 }))("a queue that no worker could reach is refused: %s", (_, state) => {
   const define = () => Replicated.Service()("test/Lost", { state, commands: {}, queries: {} })
-  assert.throws(define, "each Outbox.schema as a required field")
+  assert.throws(define, "Outbox.schema as a required field")
 })

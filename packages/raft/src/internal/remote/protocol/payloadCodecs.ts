@@ -1,4 +1,5 @@
 /** JSON codecs for the payloads, replies and errors of a service, as exchanged with remote clients. */
+import * as Record from "effect/Record"
 import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
 import * as NumericKeys from "../../schema/codec/lossless/numericKeys.ts"
@@ -77,5 +78,7 @@ export const of = ({ commands, prefix = "", queries }: Described, encodeResult?:
   }
   const byTag = <A>(operations: Described["commands"], make: (each: Callable) => A): ReadonlyMap<string, A> =>
     new Map(callable(operations).map((each) => [each.tag, make(each)]))
-  return { commands: byTag(commands, operationOf), queries: byTag(queries, queryOf) }
+  // Only the leader may end a lease, so neither a client nor a member's server has that command.
+  const remote = Record.filter(commands, ({ leases }) => leases === undefined)
+  return { commands: byTag(remote, operationOf), queries: byTag(queries, queryOf) }
 }

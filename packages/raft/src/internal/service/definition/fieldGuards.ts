@@ -1,4 +1,4 @@
-/** A field that the library maintains, such as an outbox's queue, is prepared for each handler and checked after it. */
+/** A field that the library maintains, a queue or leases, is prepared for each handler and checked after it. */
 import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as SchemaAST from "effect/SchemaAST"
@@ -21,24 +21,24 @@ export type Guards = ReadonlyArray<readonly [field: string, guard: FieldGuard]>
 /** The cast is safe: only the library sets the annotation. */
 const guardOf = ({ annotations }: SchemaAST.AST) => annotations?.[annotation] as FieldGuard | undefined
 
-/** Throws if such a field is anywhere but at the top of a struct, because no worker could reach it. */
+/** Throws if such a field is anywhere but at the top of a struct, because no worker or holder could reach it. */
 export const of = (id: string, state: SchemaAST.AST): Guards => {
   const refuse = (what: string, parts: ReadonlyArray<SchemaAST.AST>) => {
     if (!parts.some((part) => some(part, (each) => guardOf(each) !== undefined))) return []
     throw new TypeError(
-      `${id}: ${what}. Declare the state as a Schema.Struct, and each Outbox.schema as a required field of it, as in ` +
-        "Schema.Struct({ mails: Mails }). A stored state takes a new field from the initial state"
+      `${id}: ${what}. Declare the state as a Schema.Struct, and each Leases.schema or Outbox.schema as a required field ` +
+        "of it, as in Schema.Struct({ mails: Mails }). A stored state takes a new field from the initial state"
     )
   }
   if (state._tag !== "Objects" || guardOf(state) !== undefined) {
-    return refuse("its queue is not a field of a Schema.Struct", [state])
+    return refuse("its queue or leases are not a field of a Schema.Struct", [state])
   }
-  refuse("the state has a record of queues", state.indexSignatures.map(({ type }) => type))
+  refuse("the state has a record of queues or leases", state.indexSignatures.map(({ type }) => type))
   return state.propertySignatures.flatMap(({ name, type }): Guards => {
     const field = String(name)
     const guard = guardOf(type)
-    if (SchemaAST.isOptional(type)) return refuse(`the optional field ${field} has a queue`, [type])
-    refuse(`a queue is nested in the field ${field}`, guard === undefined ? [type] : partsOf(type))
+    if (SchemaAST.isOptional(type)) return refuse(`the optional field ${field} has a queue or leases`, [type])
+    refuse(`a queue or leases are nested in the field ${field}`, guard === undefined ? [type] : partsOf(type))
     return guard === undefined ? [] : [[field, guard]]
   })
 }
@@ -93,7 +93,7 @@ const aroundDue = (guards: Guards, onDue: OnDue): OnDue =>
     return finish(onDue(given, now))
   }, onDue)
 
-/** The application's part of a queue's command; see `LayerOptions.onOutcome`. */
+/** The application's part of a field's command; see `LayerOptions.onOutcome`. */
 export type OnOutcome = (state: unknown, outcome: object, now: number) => unknown
 
 /** The state between two outcomes of one command is new, so the node has not frozen it yet. */

@@ -1,0 +1,47 @@
+/** The holder's side of a lease. It shares the loop of a lock's holder, and renews with a query. */
+import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
+import * as Schedule from "effect/Schedule"
+import type { Fatal } from "../../RaftError.ts"
+import * as Monotonic from "../../shared/Monotonic.ts"
+import * as LockLease from "../coordination/lockLease.ts"
+import type { RequestError } from "../driver/requests/requestErrors.ts"
+import type { Renewal, Verdict } from "./lessor.ts"
+import type { Grant } from "./rows.ts"
+
+export type Query = (payload: Renewal, options: { readonly maxAge: number }) => Effect.Effect<Verdict, RequestError>
+
+/**
+ * The pause between two renewals, as a part of the period. The first pause has a wide range, so that holders that start
+ * together do not renew in step.
+ */
+const pauses = { leastFirst: 0.05, least: 0.3, most: 0.4 }
+
+export const hold = Effect.fnUntraced(function*<A, E, R, Lost extends { readonly _tag: "Lost" }>(
+  query: Query,
+  { key, millis, token }: Grant,
+  lost: (hasEnded: boolean) => Lost,
+  work: Effect.Effect<A, E, R>
+) {
+  // `maxAge` does not affect a renewal. It gives renewals their own requests, so that they delay no other query.
+  const attempt = Effect.catch(
+    Effect.withTracerEnabled(Effect.suspend(() => query({ key, token }, { maxAge: millis })), false),
+    (error) => error._tag === "Fatal" ? Effect.fail(error) : Effect.undefined
+  )
+  const untilAnswered = Effect.repeat(attempt, {
+    until: (verdict) => verdict === "Renewed" || verdict === "Ended",
+    schedule: Schedule.passthrough(Schedule.jittered(Schedule.spaced(millis / 20)))
+  })
+  const send: Effect.Effect<void, Lost | Fatal> = Effect.flatMap(
+    untilAnswered,
+    (verdict) => verdict === "Renewed" ? Effect.void : Effect.fail(lost(true))
+  )
+  let count = 0
+  const pause = Effect.suspend(() => Random.nextBetween(count++ === 0 ? pauses.leastFirst : pauses.least, pauses.most))
+  const renewal = { send: () => send, lost: () => lost(false), pause }
+  // The age of the grant is unknown. After a slow renewal, `work` would have too little time for the next one.
+  let lease = { name: key, token, millis, since: yield* Monotonic.now }
+  do lease = yield* LockLease.renew(lease, renewal)
+  while ((yield* Monotonic.now) - lease.since > millis / 2)
+  return yield* LockLease.workUnder(lease, renewal, () => work)
+})
