@@ -19,6 +19,7 @@ import { dataIn } from "../internal/rehearsal/report/data.ts"
 import { type Problem, problemsIn } from "../internal/rehearsal/report/problems.ts"
 import { uncheckedIn } from "../internal/rehearsal/report/unchecked.ts"
 import * as Rollback from "../internal/rehearsal/rollback.ts"
+import * as StoredLeases from "../internal/rehearsal/storedLeases.ts"
 import { Tally } from "../internal/rehearsal/tally.ts"
 import { printable, Printer } from "../internal/rehearsal/values/printer.ts"
 import type { NodeLayer } from "../internal/service/definition/serviceClass.ts"
@@ -149,6 +150,7 @@ export const run = <E>(
     if (old.list.obstacle !== undefined) return yield* notDeployed(old.list.obstacle)
 
     onProgress({ stage: "checking" })
+    yield* StoredLeases.expire(lockstep, { index: last + 1, now: table.now }, tally)
     const { all } = tally.add(FinalChecks.run(lockstep, { restoreFailure, rule: ruleFor(table.agreed) }))
     return {
       problems: problemsIn(all),

@@ -28,17 +28,21 @@ export const listOf = (items: ReadonlyArray<string>): string =>
 /** Turns a remedy into the end of a longer sentence. */
 export const asClause = (sentence: string): string => sentence.charAt(0).toLowerCase() + sentence.slice(1)
 
-/** The field of the queue, if the tag is that of the command which runs its `onOutcome`. */
-const queueOf = (tag: string): string | undefined => /^(.+)\.exchange\d+$/.exec(tag)?.[1]
+/** The queue or the leases, if the tag is that of the command which runs their `onOutcome`. */
+const fieldOf = (tag: string): { readonly name: string; readonly schema: string } | undefined => {
+  const [, name, command] = /^(.+)\.(exchange|expire)\d+$/.exec(tag) ?? []
+  if (name === undefined) return undefined
+  return { name, schema: command === "expire" ? "`Leases.schema`" : "`Outbox.schema`" }
+}
 
-/** How the application declares a version of a command, or of a queue's `onOutcome`. */
+/** How the application declares a version of a command, or of an `onOutcome`. */
 const termsOf = (tag: string) => {
-  const queue = queueOf(tag)
-  return queue === undefined
+  const field = fieldOf(tag)
+  return field === undefined
     ? { key: tag, owner: tag, option: "previous", schemas: "payload", conversion: convertPayload }
     : {
-      key: queue,
-      owner: `the \`Outbox.schema\` of ${queue}`,
+      key: field.name,
+      owner: `the ${field.schema} of ${field.name}`,
       option: "previousOutcome",
       schemas: "success, error",
       conversion: convertResults
@@ -90,11 +94,11 @@ export const declareAnyEdit = "To edit a command, raise its `version` and keep t
 
 /** The same for a node that knows which handlers were edited, by their qualified names with any version. */
 export const declareEditOf = (handlers: ReadonlyArray<string>): string => {
-  const queues = handlers.filter((name) => queueOf(name.replace(/@\d+$/, "")) !== undefined)
-  const forQueues = "To edit `onOutcome`, raise the `version` of its `Outbox.schema` and keep the old function, " +
-    "unchanged, as `previousOutcome`"
-  if (queues.length === 0) return declareAnyEdit
-  return queues.length === handlers.length ? forQueues : `${declareAnyEdit}. For \`onOutcome\`, use \`previousOutcome\``
+  const schemas = handlers.flatMap((name) => fieldOf(name.replace(/@\d+$/, ""))?.schema ?? [])
+  if (schemas.length === 0) return declareAnyEdit
+  if (schemas.length < handlers.length) return `${declareAnyEdit}. For \`onOutcome\`, use \`previousOutcome\``
+  return `To edit \`onOutcome\`, raise the \`version\` of its ${[...new Set(schemas)].join(" or ")} and keep the old ` +
+    "function, unchanged, as `previousOutcome`"
 }
 
 /** For a `due` or `onDue` whose results differ from those of version `deployed`. */

@@ -3,6 +3,7 @@
  * work happens outside the state machine, in short steps, while commands continue.
  */
 import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { isInternal } from "../../shared/InternalCommands.ts"
@@ -53,7 +54,8 @@ const operationsOf = (operations: Described["commands"]) =>
 const infoOf = ({ described, isUnlisted }: HostedService, { value }: CurrentState): typeof ServiceInfo.Type => ({
   id: described.id,
   isDefault: isUnlisted ?? false,
-  commands: operationsOf(described.commands),
+  // Only the leader ends a lease.
+  commands: operationsOf(Record.filter(described.commands, ({ leases }) => leases === undefined)),
   queries: operationsOf(described.queries),
   collections: collectionsIn({ ast: described.state.ast, value }).slice(0, limits.maxCollections)
     .map(({ collection: { kind, size, value: rows }, path }) => ({

@@ -1,4 +1,5 @@
 /** Counts what the generated commands did, and reports the commands whose effect was never compared. */
+import type { Description } from "effect-raft/Replicated"
 import { isInternal } from "effect-raft/shared/InternalCommands"
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
@@ -19,6 +20,10 @@ export const withPlatformConsole = <A, E>(effect: Effect.Effect<A, E>): Effect.E
 
 export const warn = (message: string): Effect.Effect<void> => withPlatformConsole(Effect.logWarning(message))
 
+/** Whether the library sends a command, for a queue or for leases. */
+const isOfField = (command: NonNullable<Description["commands"]>[string] | undefined): boolean =>
+  command?.queue !== undefined || command?.leases !== undefined
+
 export class Coverage {
   private readonly versions: Versions
   /** The groups whose own commands must change the state. */
@@ -31,7 +36,7 @@ export class Coverage {
   constructor(versions: Versions, groups: ReadonlyArray<Group>, tested: Group) {
     const { commands = {}, payloads } = versions.after
     const names = tested.filter((name) => Object.hasOwn(payloads, name) && !isInternal(commands[name] ?? {}))
-      .filter((name) => commands[name]?.queue === undefined)
+      .filter((name) => !isOfField(commands[name]))
     this.versions = versions
     this.groups = groups
     this.counts = new Map(names.map((name) => [name, { sent: 0, succeeded: 0, changed: 0 }]))
@@ -41,9 +46,7 @@ export class Coverage {
   add(group: Group, run: { readonly hasChanged: boolean; readonly outcomes: ReadonlyArray<Outcome> }): void {
     // A queue's worker changes the state even if the queue stays empty.
     const { after, before } = this.versions
-    const own = run.outcomes.filter(({ name }) =>
-      (after.commands?.[name] ?? before.commands?.[name])?.queue === undefined
-    )
+    const own = run.outcomes.filter(({ name }) => !isOfField(after.commands?.[name] ?? before.commands?.[name]))
     const hasEffect = own.length < run.outcomes.length ? own.some(({ hasChanged }) => hasChanged) : run.hasChanged
     if (hasEffect || own.length === 0) this.effective.push(group)
     for (const { hasChanged, isCompared, isSuccess, name } of run.outcomes) {

@@ -1,5 +1,6 @@
 /** A node without a log: a state machine with its own clock and random numbers. */
 import * as SealedHandlers from "effect-raft/integration/SealedHandlers"
+import type { Description } from "effect-raft/Replicated"
 import { SnapshotCapabilities } from "effect-raft/shared/SnapshotCapabilities"
 import * as Text from "effect-raft/shared/Text"
 import { CommandUnsupported, SnapshotUnsupported, type StateMachine } from "effect-raft/StateMachine"
@@ -11,6 +12,9 @@ import * as NondeterministicPlatform from "../suites/nondeterministicPlatform.ts
 import type { Step } from "./randomCommands.ts"
 
 type Machine = StateMachine["Service"]
+
+/** The term of every command. */
+const term = 1
 
 /** A node cannot continue after the first `steps` commands, for example because a command has an unknown field. */
 export interface Stuck {
@@ -47,7 +51,7 @@ export class Node {
     { agreed, hasPassed, now }: ClusterContext
   ): Effect.Effect<unknown, Stuck> {
     const { seed, machine } = this
-    const position = { term: 1, index: step?.index ?? 1 + steps }
+    const position = { term, index: step?.index ?? 1 + steps }
     const commands = step === undefined ? [] : [{ payload: step.bytes, position, now }]
     const applied = Effect.suspend(() => {
       this.encoded = undefined
@@ -68,9 +72,14 @@ export class Node {
 
   /** Returns why the node would refuse command number `steps`, if it would. */
   refusalOf({ bytes: payload, index }: Step, steps: number): Effect.Effect<SealedHandlers.Found | undefined> {
-    const position = { term: 1, index: index ?? 1 + steps }
+    const position = { term, index: index ?? 1 + steps }
     const trial = Effect.sync(() => SealedHandlers.tryCommand(this.machine, { payload, position }))
     return NondeterministicPlatform.platform(this.seed + 10 * steps, trial)
+  }
+
+  /** The payloads of the command `name` that would end the leases in the node's state. */
+  expiries({ expiriesIn }: Description, name: string): Effect.Effect<ReadonlyArray<unknown>> {
+    return expiriesIn?.(this.machine, name, term) ?? Effect.succeed([])
   }
 
   /** The mistake of the last call of `due` or `onDue`, if any. */

@@ -84,7 +84,7 @@ export const lookUp = Effect.fnUntraced(function*(
 ) {
   const served = services.get(service)
   if (served === undefined) return yield* notFound("service", service, [...services.keys()])
-  const commands = callableIn(served.described.commands)
+  const commands = callableIn(served.described.commands).filter(({ tag }) => served.commands.has(tag))
   const isCommand = commands.some(({ tag }) => tag === name)
   const operation = (isCommand ? served.commands : served.queries).get(name)
   if (operation === undefined) {

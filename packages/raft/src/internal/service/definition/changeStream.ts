@@ -7,6 +7,22 @@ import type { Fatal, NotLeader } from "../../../RaftError.ts"
 import type { Cursor, Event } from "../../commands/changes/changeBuffer.ts"
 import type { ChangeNotifier } from "../../commands/changes/changeNotifier.ts"
 
+/** See `Leases.Lease`. */
+export interface ExpiredLease {
+  readonly key: string
+  readonly token: number
+  readonly millis: number
+}
+
+/** An expiry of a lease in the state's `field`. */
+export interface Expired<Field = string> {
+  readonly _tag: "Expired"
+  readonly field: Field
+  readonly lease: ExpiredLease
+  readonly at: Cursor
+  readonly now: number
+}
+
 /** A change as consumers receive it; see `Replicated.Change`. */
 export type Change =
   | {
@@ -19,6 +35,7 @@ export type Change =
   }
   | { readonly _tag: "Due"; readonly at: Cursor; readonly now: number }
   | { readonly _tag: "Outbox"; readonly queue: string; readonly at: Cursor; readonly now: number }
+  | Expired
   | { readonly _tag: "Missed"; readonly at: Cursor }
 
 /** The maximum number of changes per page. */
