@@ -121,7 +121,7 @@ export class LeaderLoop {
     return Effect.flatMap(Effect.exit(this.leases.expire(expiry)), (exit) => {
       const hasThrown = Exit.hasDies(exit)
       const isFirst = lessor.failingCount === 0
-      if (Exit.isSuccess(exit) && exit.value === true) this.totals.expiries++
+      if (Exit.isSuccess(exit) && exit.value !== null) this.totals.expiries++
       lessor.settle(expiry, hasThrown)
       return Exit.isFailure(exit) && hasThrown && isFirst
         ? Effect.logError(`the lease ${expiry.key} of ${this.leases.name} cannot expire`, Cause.squash(exit.cause))

@@ -3,6 +3,7 @@
  *
  * Handlers call these functions, and old logs replay them. So their results and the schemas must never change.
  */
+import * as Iterable from "effect/Iterable"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { LogPosition } from "../../engine/data/LogPosition.ts"
@@ -89,14 +90,18 @@ export const leasesIn = (state: State, field: string): Stored => {
   return leases
 }
 
-/** The handler of an expiry. It replies whether the lease has ended. */
+/** The expiries that the leader of `term` would propose for the first `count` leases. */
+export const expiriesIn = ({ rows }: Stored, term: number, count: number): ReadonlyArray<Expiry> =>
+  Array.from(Iterable.take(rows, count), ([key, { token }]) => ({ key, token, term }))
+
+/** The handler of an expiry. It replies with the lease that has ended, for the change stream, or else with null. */
 export const expire =
   (field: string, onOutcome: OnOutcome | undefined) =>
-  (state: State, { key, term, token }: Expiry, at: LogPosition, now: number): readonly [unknown, boolean] => {
+  (state: State, { key, term, token }: Expiry, at: LogPosition, now: number): readonly [unknown, Grant | null] => {
     const leases = leasesIn(state, field)
     const lease = get(leases, key)
     // A deposed leader forwards its command to its successor, which may have renewed the lease.
-    if (term !== at.term || lease?.token !== token) return [state, false]
+    if (term !== at.term || lease?.token !== token) return [state, null]
     const next = { ...state, [field]: remove(leases, key) }
-    return [onOutcome === undefined ? next : onOutcome(next, lease, now), true]
+    return [onOutcome === undefined ? next : onOutcome(next, { ...lease }, now), lease]
   }
