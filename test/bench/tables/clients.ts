@@ -1,16 +1,13 @@
 /** Remote clients in a separate process, compared with etcd. */
-import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
+import * as Etcd from "../Etcd.ts"
 import * as Peers from "../Peers.ts"
 import * as Program from "../Program.ts"
-import { untilListening } from "../Readiness.ts"
 import { ours } from "../Statistics.ts"
 import type { Options, Table } from "../Table.ts"
 import * as WarmUp from "../WarmUp.ts"
-
-const etcd = "etcd"
 
 const plan = ({ flags, isQuick }: Options): Bursts.Plan => {
   const clients = Number(flags["clients"])
@@ -45,38 +42,11 @@ const enterOurs: Bursts.Enter = ({ nodes }, body) =>
       Bursts.callers(Program.node(join(nodes, "remoteClients.ts"), [ports]), processes, body)
   )
 
-/** Starts an etcd member. Its peer port is 1,000 above its client port, or below it if that is out of range. */
-const launchEtcd: Cluster.Launch = ([id = "", directory = "", ports = ""]) => {
-  const peerOf = (port: string) =>
-    `http://127.0.0.1:${Number(port) > 64_000 ? Number(port) - 1000 : Number(port) + 1000}`
-  const all = ports.split(",")
-  const own = all[Number(id) - 1] ?? ""
-  const client = `http://127.0.0.1:${own}`
-  const args = [
-    ["--name", `n${id}`],
-    ["--data-dir", directory],
-    ["--listen-client-urls", client],
-    ["--advertise-client-urls", client],
-    ["--listen-peer-urls", peerOf(own)],
-    ["--initial-advertise-peer-urls", peerOf(own)],
-    ["--initial-cluster", all.map((port, i) => `n${i + 1}=${peerOf(port)}`).join(",")],
-    ["--log-level", "error"]
-  ]
-  return { program: etcd, args: args.flat() }
-}
-
 const enterEtcd: Bursts.Enter = (_, body) =>
-  Cluster.use(launchEtcd, async (cluster) => {
-    cluster.startAll()
-    const ports = cluster.ports.split(",")
-    for (const port of ports) await untilListening(Number(port))
-    const addresses = ports.map((port) => `127.0.0.1:${port}`).join()
-    return Bursts.callers({ program: Peers.programOf("etcd-client"), args: [addresses] }, cluster.processes, body)
+  Etcd.use(({ ports, processes }) => {
+    const addresses = ports.split(",").map((port) => `127.0.0.1:${port}`).join()
+    return Bursts.callers({ program: Peers.programOf("etcd-client"), args: [addresses] }, processes, body)
   })
-
-/** Returns the reason if etcd must be skipped. */
-const prepareEtcd = async (): Promise<string | undefined> =>
-  spawnSync(etcd, ["--version"]).error === undefined ? Peers.build("etcd-client") : "`etcd` is not installed"
 
 export const clients: Table = {
   name: "clients",
@@ -90,10 +60,10 @@ export const clients: Table = {
   contestants: [
     { name: ours, settings: "`Replicated.client` and `RaftNode`, all defaults", enter: enterOurs },
     {
-      name: etcd,
+      name: Etcd.name,
       settings: "Debian's server package, all defaults, with the Go client 3.7. A single client calls the leader, and "
         + "several call all members in turn",
-      prepare: prepareEtcd,
+      prepare: () => Etcd.prepare("etcd-client"),
       enter: enterEtcd
     }
   ]
