@@ -5,6 +5,7 @@
  * skipped.
  */
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Millis from "../../../shared/Millis.ts"
 import * as RefreshInterval from "../../../shared/RefreshInterval.ts"
@@ -63,19 +64,20 @@ export const results = (
   )
 }
 
-/** Re-runs the query periodically and after each change, until its result differs or it starts to read the clock. */
+/** Re-runs the query periodically and when its result changes, until its result differs or it starts to read the clock. */
 const poll = (
   node: Node,
   request: QueryRequest,
   last: WatchScheduler.VersionedResult,
   maxAge: number
 ): Effect.Effect<WatchScheduler.VersionedResult, RequestError> => {
-  const { feed, watches } = node
-  const [changed, rerun] = WatchScheduler.isRefreshed(request)
-    ? [watches.anyChanged([{ request, shared: last }], last.version), watches.latest(request, maxAge)]
-    : [feed.changed(last.version), WatchScheduler.rerunWithRetry(node, request, last, maxAge)]
+  const changed = node.watches.anyChanged([{ request, shared: last }], last.version)
+  const rerun = (change: Option.Option<unknown>) =>
+    Option.isSome(change) || WatchScheduler.isRefreshed(request)
+      ? node.watches.latest(request, maxAge)
+      : WatchScheduler.rerunWithRetry(node, request, last, maxAge)
   return Effect.flatMap(
-    Effect.andThen(Effect.timeoutOption(changed, Math.max(maxAge, minPollInterval)), rerun),
+    Effect.flatMap(Effect.timeoutOption(changed, Math.max(maxAge, minPollInterval)), rerun),
     (now) =>
       isSameResult(now.value, last.value) && now.readsClock === last.readsClock
         ? poll(node, request, { ...now, value: last.value }, maxAge)
