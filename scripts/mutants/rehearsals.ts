@@ -89,5 +89,21 @@ export const rehearsals: ReadonlyArray<Row> = [
     replace: "return steps",
     removes: "fails a release whose handler the seal would fail",
     test: "packages/testing/test/sealedHandlers.test.ts"
+  },
+  {
+    name: "rehearsal-expires-no-lease",
+    file: "raft/storedLeases.ts",
+    find: "const maxLeases = 100",
+    replace: "const maxLeases = 0",
+    removes: "compares `onOutcome` on the stored leases",
+    test: "packages/raft/test/integration/Rehearse.leases.test.ts"
+  },
+  {
+    name: "release-test-expires-no-lease",
+    file: "testing/guidedCommands.ts",
+    find: "payload === undefined ? sample : sample.writer.write(sample.name, payload, 0)",
+    replace: "sample",
+    removes: "expires the leases that generated commands have granted",
+    test: "packages/testing/test/ReleaseTest.leases.test.ts"
   }
 ]

@@ -42,11 +42,14 @@ const expireIn = Effect.fnUntraced(function*(lockstep: Lockstep, pair: ServicePa
       tally.add(yield* newVersions.command(pair, next.receive(command), place))
     }
   }
-  if (shared.length === 0) return
+  const commands = shared.flatMap((definition) => expiriesOf(old, definition, pair.old, end))
+  if (commands.length === 0) return
+  const { states } = pair
   const kept = [pair.old, pair.next].map((slot) => ({ slot, ...slot.capture() }))
-  for (const definition of shared) {
-    for (const command of expiriesOf(old, definition, pair.old, end)) tally.add(yield* lockstep.apply(command, place))
-  }
+  for (const command of commands) tally.add(yield* lockstep.apply(command, place))
+  const disagreements = pair.checkComputed(pair.states)
+  // The final checks report those that the last states have too.
+  if (disagreements.length > 0 && pair.checkComputed(states).length === 0) tally.add(disagreements)
   for (const { isDerived, slot, state } of kept) {
     slot.set(state)
     slot.isDerived = isDerived
