@@ -310,6 +310,24 @@ importers:
         specifier: workspace:^
         version: link:../../packages/raft
 
+  examples/scheduler:
+    dependencies:
+      '@effect-raft/node':
+        specifier: workspace:^
+        version: link:../../packages/node
+      '@effect-raft/transport':
+        specifier: workspace:^
+        version: link:../../packages/transport
+      '@effect/platform-node':
+        specifier: 4.2.3
+        version: 4.2.3(effect@4.2.3)(redis@6.3.1(@opentelemetry/api@1.10.0))
+      effect:
+        specifier: 4.2.3
+        version: 4.2.3
+      effect-raft:
+        specifier: workspace:^
+        version: link:../../packages/raft
+
   examples/store:
     dependencies:
       '@effect-raft/node':
