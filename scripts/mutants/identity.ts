@@ -128,6 +128,30 @@ export const identity: ReadonlyArray<Row> = [
     test: "packages/raft/test/internal/hosting/authorization.system.test.ts"
   },
   {
+    name: "allows-lacks-the-caller",
+    file: "raft/authorization.ts",
+    find: "known.get(caller) ?? make(caller)",
+    replace: "anonymous",
+    removes: "gives `allows` the caller of each request",
+    test: "packages/testing/test/TestCluster.client.test.ts"
+  },
+  {
+    name: "callers-share-a-connection",
+    file: "transport/connectionPool.ts",
+    find: "clientPrefix + (caller === undefined ?",
+    replace: "clientPrefix + (true ?",
+    removes: "keeps a client's connection from another caller that chooses its ID",
+    test: "test/operations/callers.system.test.ts"
+  },
+  {
+    name: "callers-share-polls",
+    file: "raft/clientServer.ts",
+    find: "id.padEnd(64) + JSON.stringify(caller.names)",
+    replace: "id",
+    removes: "keeps a client's polls and calls from another caller that chooses their IDs",
+    test: "test/operations/callers.system.test.ts"
+  },
+  {
     name: "fragments-of-two-messages-mix",
     file: "transport/sendQueue.ts",
     find: "this.takesParts && fifo === this.#inOrder && ",
