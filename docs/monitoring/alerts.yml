@@ -56,6 +56,35 @@ groups:
             {{ $value | humanizeDuration }} overdue
           description: Run `effect-raft alarms`. Its deadline alarm names the cause, such as an error or a long backlog.
 
+      - alert: RaftLeasesAreOverdue
+        expr: max by (cluster, name) (effect_raft_leases_overdue) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} lease(s) of {{ $labels.name }} in cluster {{ $labels.cluster }} are overdue, but do not expire"
+          description: Run `effect-raft alarms`, which reports an `onOutcome` that throws. Otherwise holders keep renewing late.
+
+      - alert: RaftLeasesExpireTogether
+        # It compares with the count before the expiries. A few holders that stop are normal.
+        expr: |
+          sum by (cluster, name) (increase(effect_raft_lease_expiries_total[5m]))
+            > clamp_min(max by (cluster, name) (max_over_time(effect_raft_leases[5m])) / 4, 20)
+        labels:
+          severity: warning
+        annotations:
+          summary: More than a quarter of the leases of {{ $labels.name }} in cluster {{ $labels.cluster }} have expired in 5 minutes
+          description: Check that their holders run, and that they can reach the members.
+
+      - alert: RaftLeasePeriodsKeepRestarting
+        expr: sum by (cluster, name) (increase(effect_raft_lease_period_restarts_total[10m])) > 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The periods of the leases of {{ $labels.name }} in cluster {{ $labels.cluster }} keep restarting
+          description: Elections or stalls of the leader delay the expiry of dead holders. Run `effect-raft status`, and check the load.
+
       - alert: RaftCertificateExpires
         expr: effect_raft_certificate_remaining_seconds < 14 * 86400
         labels:

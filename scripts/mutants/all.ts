@@ -10,6 +10,7 @@ import { erasure } from "./erasure.ts"
 import { exactlyOnce } from "./exactlyOnce.ts"
 import { history } from "./history.ts"
 import { identity } from "./identity.ts"
+import { leases } from "./leases.ts"
 import { machineDisks } from "./machineDisks.ts"
 import { memberships } from "./memberships.ts"
 import { locate, type Mutant } from "./Mutant.ts"
@@ -62,6 +63,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...datedServices,
   ...silentLosses,
   ...work,
+  ...leases,
   ...shutdown,
   ...parts,
   ...machineDisks,

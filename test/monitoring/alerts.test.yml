@@ -381,3 +381,45 @@ tests:
             exp_annotations:
               summary: The deadlines of app/Shop in cluster kv are 10m 0s overdue
               description: Run `effect-raft alarms`. Its deadline alarm names the cause, such as an error or a long backlog.
+
+  - name: a stuck lease, a mass expiry and repeated restarts fire, but normal turnover and one election do not
+    interval: 1m
+    input_series:
+      - series: effect_raft_leases{cluster="kv", node="n1", name="app/Fleet.alive"}
+        values: 1000x13 400x2
+      - series: effect_raft_leases_overdue{cluster="kv", node="n1", name="app/Fleet.alive"}
+        values: 2x15
+      - series: effect_raft_lease_expiries_total{cluster="kv", node="n1", name="app/Fleet.alive"}
+        values: 0x13 600x2
+      - series: effect_raft_lease_period_restarts_total{cluster="kv", node="n1", name="app/Fleet.alive"}
+        values: 0+2x15
+      - series: effect_raft_leases{cluster="kv", node="n1", name="app/Chat.online"}
+        values: 1000x15
+      - series: effect_raft_leases_overdue{cluster="kv", node="n1", name="app/Chat.online"}
+        values: 0x13 30x2
+      - series: effect_raft_lease_expiries_total{cluster="kv", node="n1", name="app/Chat.online"}
+        values: 0+10x15
+      - series: effect_raft_lease_period_restarts_total{cluster="kv", node="n1", name="app/Chat.online"}
+        values: 0x7 1x8
+    alert_rule_test:
+      - alertname: RaftLeasesAreOverdue
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: kv, name: app/Fleet.alive }
+            exp_annotations:
+              summary: 2 lease(s) of app/Fleet.alive in cluster kv are overdue, but do not expire
+              description: Run `effect-raft alarms`, which reports an `onOutcome` that throws. Otherwise holders keep renewing late.
+      - alertname: RaftLeasesExpireTogether
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: kv, name: app/Fleet.alive }
+            exp_annotations:
+              summary: More than a quarter of the leases of app/Fleet.alive in cluster kv have expired in 5 minutes
+              description: Check that their holders run, and that they can reach the members.
+      - alertname: RaftLeasePeriodsKeepRestarting
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: kv, name: app/Fleet.alive }
+            exp_annotations:
+              summary: The periods of the leases of app/Fleet.alive in cluster kv keep restarting
+              description: Elections or stalls of the leader delay the expiry of dead holders. Run `effect-raft status`, and check the load.

@@ -6,6 +6,7 @@ import { TestClock } from "effect/testing"
 import { exportGauges } from "../../packages/raft/src/internal/work/workGauges.ts"
 import { recordRun } from "../../packages/raft/src/internal/work/workMetrics.ts"
 import * as MixedCluster from "../../packages/raft/test/internal/parts/MixedCluster.ts"
+import { Fleet } from "../../packages/raft/test/Leases/Fleet.ts"
 import { startMember } from "../../packages/sql/test/singleMember.ts"
 import * as TestNodes from "../fixtures/TestNodes.ts"
 
@@ -20,7 +21,7 @@ export const printed = Effect.gen(function*() {
   const leader = yield* nodes.awaitLeader
   yield* TestNodes.result(leader.raft.propose("a"))
   yield* MixedCluster.make({ ids: ["mixed"] })
-  yield* MixedCluster.make({ ids: ["timed"], node: (_, options) => Replicated.node([Locks.layer], options) })
+  yield* MixedCluster.make({ ids: ["timed"], node: (_, options) => Replicated.node([Locks.layer, Fleet.layer], options) })
   const sql = yield* startMember({ id: "sql", bootstrap: { members: [{ id: "sql", address: "sql" }] } })
   yield* MixedCluster.run(sql`CREATE TABLE t (a)`)
   const counts = { waiting: 1, running: 0, failed: 0 }

@@ -24,7 +24,7 @@ export interface Alarm {
    * - `stuck`: the state machine cannot finish an entry or a call. The alarm ends when that work finishes or is
    *   skipped.
    * - `deadline`: a service or custom state machine has not caught up with its deadlines for five minutes, or `due` or
-   *   `onDue` keeps failing or makes no progress. The alarm ends with its cause.
+   *   `onDue` keeps failing or makes no progress, or the `onOutcome` of a lease throws. The alarm ends with its cause.
    */
   readonly kind: string
   /** The node, command or entry that the alarm concerns. */

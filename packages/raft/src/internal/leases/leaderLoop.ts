@@ -81,14 +81,19 @@ export class LeaderLoop {
     const { term } = this
     const batches = this.takeReceived()
     if (term === undefined || (batches.length === 0 && (this.lessor?.size ?? 0) === 0)) {
-      const { size } = yield* this.readRows("stale")
-      if (term === undefined || size === 0) return false
+      const rows = yield* this.readRows("stale")
+      if (term === undefined) return false
+      // Without leases, there is nothing to decide. The first grant of the term then counts as no restart.
+      if (rows.size === 0) {
+        this.lessorOf(term).confirm(rows, yield* Monotonic.now)
+        return false
+      }
     }
     const rows = yield* this.readRows("linearizable")
     const now = yield* Monotonic.now
     // A follower's read succeeds too.
     if (this.term !== term) return true
-    const lessor = this.lessor = this.lessor?.term === term ? this.lessor : new Lessor(term, this.totals)
+    const lessor = this.lessorOf(term)
     lessor.confirm(rows, now)
     for (const [from, { batch, keys, name, tokens }] of batches) {
       const verdicts = keys.map((key, index) => lessor.renew(key, tokens[index]))
@@ -98,6 +103,11 @@ export class LeaderLoop {
     for (const expiry of lessor.sweep()) yield* Effect.forkChild(this.propose(lessor, expiry))
     return rows.size > 0
   })
+
+  /** Each term starts with full periods. */
+  private lessorOf(term: number): Lessor {
+    return this.lessor = this.lessor?.term === term ? this.lessor : new Lessor(term, this.totals)
+  }
 
   private takeReceived() {
     const batches = [...this.received.values()]

@@ -20,7 +20,7 @@ import { maxKeyLength } from "./rows.ts"
 const repeatAfter = 500
 
 /** A batch fails once no leader has answered this member for this many milliseconds, so that clients try another. */
-const patience = 2000
+const silenceTimeout = 2000
 
 /** The maximum number of renewals that wait on one member. */
 export const maxWaiting = 32_768
@@ -106,10 +106,11 @@ class Relay {
     if (this.hasAnswer) this.answeredAt = now
     this.hasAnswer = false
     this.newest = undefined
-    for (const batch of [...this.batches.values()]) {
+    // A caller may submit again as soon as it is answered. That batch must stay open until the next flush.
+    for (const batch of Array.from(this.batches.values())) {
       batch.since ??= now
       const isHopeless = (leader === undefined && isCutOff()) ||
-        now - Math.max(batch.since, this.answeredAt) >= patience
+        now - Math.max(batch.since, this.answeredAt) >= silenceTimeout
       if (stopped !== undefined || isHopeless || !batch.requests.some(isWaiting)) {
         this.fail(batch, stopped ?? new NotLeader({ leader: undefined }))
       } else if (leader !== undefined && (batch.sent?.to !== leader || now - batch.sent.at >= repeatAfter)) {
@@ -123,7 +124,7 @@ class Relay {
   /** Fails the renewals that wait when the node stops. */
   close(): void {
     const error = this.node.feed.stopped ?? new NotLeader({ leader: undefined })
-    for (const batch of [...this.batches.values()]) this.fail(batch, error)
+    for (const batch of Array.from(this.batches.values())) this.fail(batch, error)
   }
 
   private batchFor(size: number): Batch {
@@ -142,14 +143,14 @@ class Relay {
   }
 
   private finish(batch: Batch, exitAt: (index: number) => Exit.Exit<Verdict, RequestError>): void {
-    this.batches.delete(batch.message.batch)
+    if (!this.batches.delete(batch.message.batch)) return
     if (batch === this.newest) this.newest = undefined
     this.waiting -= batch.requests.length
     batch.requests.forEach((request, index) => request.answer?.(exitAt(index)))
   }
 }
 
-/** Runs until the scope closes. A renewal on an idle member leaves at once. */
+/** Runs until the scope closes. A renewal on an idle member is sent immediately. */
 export const start = Effect.fnUntraced(function*(node: LeaseNode, name: string, send: Send) {
   const relay = new Relay(node, name, send, yield* generateClientId)
   yield* Effect.addFinalizer(() => Effect.sync(() => relay.close()))
