@@ -103,9 +103,9 @@ it.live.each([{ cluster: "guess" }, { protocols: { oldest: 99, newest: 99 } }])(
     }).pipe(quiet)
 )
 
-it.live("admits a member while unknown peers fill maxConnections, and keeps it when more arrive", () =>
+it.live("admits a member while unknown peers fill all slots, and keeps it when more arrive", () =>
   Effect.gen(function*() {
-    const stage = new Stage(() => overWebSocket({ ...patient, maxConnections: 2 }))
+    const stage = new Stage(() => overWebSocket({ ...patient, maxConnections: 2, maxClients: 0 }))
     const a = yield* stage.join("a")
     const b = yield* stage.join("b")
     const member = yield* stage.member("b")

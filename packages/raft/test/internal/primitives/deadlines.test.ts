@@ -28,6 +28,29 @@ describe("the deadline timer for client requests", () => {
       assert.strictEqual(count.reads, 0)
     }))
 
+  it.effect("sleeps until a distant deadline", () =>
+    Effect.gen(function*() {
+      const { count, deadlines } = yield* make
+      yield* Effect.forkChild(deadlines.wait(30_000, () => {}), { startImmediately: true })
+      yield* TestClock.adjust(200)
+      count.reads = 0
+      yield* TestClock.adjust(29_000)
+      assert.strictEqual(count.reads, 0)
+    }))
+
+  it.effect("checks all held results with one deadline", () =>
+    Effect.gen(function*() {
+      const { count, deadlines } = yield* make
+      let isCancelled = false
+      const hold = Effect.forkChild(deadlines.hold(Effect.never, () => isCancelled), { startImmediately: true })
+      const held = yield* Effect.replicateEffect(hold, 100)
+      yield* TestClock.adjust(1000)
+      assert.isBelow(count.reads, 20)
+      isCancelled = true
+      yield* TestClock.adjust(250)
+      assert.isTrue(held.every((fiber) => fiber.pollUnsafe() !== undefined))
+    }))
+
   it.effect("fires at most 100 ms late, and on time for an isolated deadline", () =>
     Effect.gen(function*() {
       const { deadlines } = yield* make

@@ -40,8 +40,8 @@ const refreshMembers = Effect.fnUntraced(function*(failover: Failover.Failover) 
   const attempts = new RetryPolicy()
   while (true) {
     const result = yield* failover.request({ who: "members" }, refreshTimeout, { attempts })
-    // Retry immediately, because `request` has already backed off after a non-final failure.
-    if (Failover.isFailure(result) && result.isFinal !== true) continue
+    // Retry immediately, because `request` has already backed off after a rejection or a non-final failure.
+    if (Failover.isFailure(result) ? result.isFinal !== true : result.response.isCrowded === true) continue
     yield* Effect.sleep(refreshInterval)
   }
 })
@@ -52,6 +52,7 @@ const probeInterval: Backoff.Limits = { first: 1000, longest: 4000 }
 /** Probes the leader while it is unreachable. Meanwhile another member forwards the client's commands. */
 const probeLeader = Effect.fnUntraced(function*(failover: Failover.Failover) {
   for (let failures = 0;; failures = failover.isLeaderUnreachable() ? failures + 1 : 0) {
+    yield* failover.untilLeaderUnreachable
     yield* Effect.sleep(Backoff.after(probeInterval, failures))
     if (failover.isLeaderUnreachable()) yield* failover.request({ who: "members" }, refreshTimeout, { isProbe: true })
   }

@@ -61,6 +61,7 @@ describe("a session table", () => {
     for (let extra = 3; extra <= 5; extra++) table.admit(maxSessions + extra, { key: keyOf(maxSessions + extra) })
 
     assert.deepStrictEqual([1, 2, 3, 4, 5, 6].filter((session) => table.find(session) === undefined), [3, 4, 5])
+    assert.strictEqual(table.evictions, 3)
     assert.deepStrictEqual(["0000000100000000", "0000000400000000"].map((key) => table.idOf(key)), [1, undefined])
   })
 
