@@ -1,5 +1,6 @@
-/** Runs this checkout's benchmark programs on other packages: those of another checkout, or the published bundles. */
-import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+/** Runs this checkout's benchmark programs on other packages: another checkout's, the bundles or the tarballs. */
+import { execFileSync, type StdioOptions } from "node:child_process"
+import { cpSync, existsSync, globSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { bundlePackage } from "../../scripts/packaging/bundlePackage.ts"
@@ -44,6 +45,19 @@ export const bundledNodesOn = async (checkout: string): Promise<string> => {
     const isDependency = !name.startsWith(".") && !existsSync(join(project, "node_modules", name))
     if (isDependency) linkPackage(project, name, join(modules, name))
   }
+  return join(project, "test/bench/nodes")
+}
+
+/** Returns a copy of `nodes` in a project that has installed this checkout's tarballs, and its version of Effect. */
+export const installedNodes = (): string => {
+  const root = join(import.meta.dirname, "../..")
+  const project = makeProject()
+  const stdio: StdioOptions = ["ignore", "ignore", "inherit"]
+  execFileSync(process.execPath, ["scripts/pack.ts"], { cwd: root, stdio })
+  const peers = ["effect", "@effect/platform-node"]
+    .map((name) => `${name}@${manifestOf(join(root, "node_modules", name)).version}`)
+  const options = ["--no-audit", "--no-fund", "--prefer-offline", "--loglevel=error"]
+  execFileSync("npm", ["install", ...options, ...peers, ...globSync(join(root, "dist/*.tgz"))], { cwd: project, stdio })
   return join(project, "test/bench/nodes")
 }
 

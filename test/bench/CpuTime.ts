@@ -29,6 +29,10 @@ const threadMillisOf = (pid: number): number =>
   readdirSync(`/proc/${pid}/task`)
     .reduce((sum, thread) => sum + Number(read(pid, `task/${thread}/schedstat`).split(" ")[0]) / 1e6, 0)
 
+/** Like `millis` without children, and exact enough for a fraction of a second. */
+export const exactMillis = (pids: ReadonlyArray<number>): number =>
+  pids.reduce((sum, pid) => sum + threadMillisOf(pid), 0)
+
 /** A span of time, and the CPU time that was used in it, in milliseconds. */
 export interface Interval {
   readonly length: number
@@ -37,7 +41,7 @@ export interface Interval {
 
 /** Samples the CPU time of processes, without their children, every 25 ms. */
 export async function* intervals(pids: ReadonlyArray<number>): AsyncIterable<Interval> {
-  const sample = () => ({ at: performance.now(), used: pids.reduce((sum, pid) => sum + threadMillisOf(pid), 0) })
+  const sample = () => ({ at: performance.now(), used: exactMillis(pids) })
   let before = sample()
   if (before.used === 0) throw new Error("this kernel reports no CPU time in /proc/PID/schedstat")
   while (true) {

@@ -7,6 +7,7 @@ import { durable } from "./tables/durable.ts"
 import { engine } from "./tables/engine.ts"
 import { everyday } from "./tables/everyday.ts"
 import { failover } from "./tables/failover.ts"
+import { fleet } from "./tables/fleet.ts"
 import { forwarding } from "./tables/forwarding.ts"
 import { growth } from "./tables/growth.ts"
 import { http } from "./tables/http.ts"
@@ -53,6 +54,7 @@ const forUsers = [
 const forContributors = [
   engine,
   forwarding,
+  fleet,
   dates,
   remoteCpu,
   http,
