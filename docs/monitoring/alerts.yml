@@ -95,6 +95,44 @@ groups:
             {{ $value | humanizeDuration }}
           description: Peers reject an expired certificate. Replace its files. No restart is needed.
 
+      - alert: RaftClientsNearLimit
+        # Of three members, two must have room for the clients of the third.
+        expr: effect_raft_clients_connected > 2 / 3 * effect_raft_clients_limit
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} has {{ $value }} clients, over two thirds of its limit"
+          description: Raise `ulimit -n` and `maxClients`, and list every member in the clients' `members`.
+
+      - alert: RaftRefusesClients
+        expr: rate(effect_raft_clients_refused_total[2m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} keeps refusing clients: {{ $labels.reason }}"
+          description: Its log has the details. `Unfinished` means that the node, the clients or the network are too slow.
+
+      - alert: RaftShedsRequests
+        expr: rate(effect_raft_client_requests_shed_total[2m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} keeps turning requests away: {{ $labels.reason }}"
+          description: "`Crowded` needs a faster CPU or fewer requests. `Full` needs a higher `maxRequests` or `maxRequestBytes`."
+
+      - alert: RaftEvictsSessionsQuickly
+        # Evictions are normal. At this rate, a client that is idle for ten minutes loses its session.
+        expr: increase(effect_raft_sessions_evicted_total[10m]) > 16384
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} replaces all client sessions within 10 minutes"
+          description: Waiting commands can fail with `Unknown`. Share one client per process.
+
       - alert: RaftMemberIsLost
         expr: effect_raft_members_lost > 0
         for: 1m
@@ -232,6 +270,15 @@ groups:
           summary: >-
             The SQL WAL on {{ $labels.node }} of cluster {{ $labels.cluster }} has {{ $value | humanize1024 }}B
           description: A long read or another process prevents checkpoints. End it before the disk is full.
+
+      - alert: RaftWatchesAreUntracked
+        expr: effect_raft_watches_untracked > 100 and rate(effect_raft_watch_reruns_total[5m]) > 500
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Writes keep rerunning {{ $value }} watches of {{ $labels.query }} on {{ $labels.node }}"
+          description: The query depends on a whole map or state. Read a Table by key or by prefix instead.
 
       # The metrics of background work have no `cluster` label, so these alerts group by the scrape job.
       - alert: RaftBacklogGrows

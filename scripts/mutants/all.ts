@@ -1,6 +1,7 @@
 /** All named mutants, in the order of the report. */
 import { join } from "node:path"
 import { autoMembership } from "./autoMembership.ts"
+import { crowds } from "./crowds.ts"
 import { datedServices } from "./datedServices.ts"
 import { dates } from "./dates.ts"
 import { deadlines } from "./deadlines.ts"
@@ -35,6 +36,7 @@ import { states } from "./states.ts"
 import { stores } from "./stores.ts"
 import { survivors } from "./survivors.ts"
 import { timeEdits } from "./timeEdits.ts"
+import { watches } from "./watches.ts"
 import { work } from "./work.ts"
 
 export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "../.."), [
@@ -62,8 +64,10 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...timeEdits,
   ...datedServices,
   ...silentLosses,
+  ...watches,
   ...work,
   ...leases,
+  ...crowds,
   ...shutdown,
   ...parts,
   ...machineDisks,

@@ -319,6 +319,26 @@ tests:
               summary: The oldest job of the queue mail has waited for 20m 0s
               description: Its workers have stopped or cannot keep up. Run `effect-raft work`, and start or add workers.
 
+  - name: many untracked watches fire, but only if writes rerun them
+    interval: 1m
+    input_series:
+      - series: effect_raft_watches_untracked{cluster="c", node="n1", query="app/Fleet.All"}
+        values: 2000x20
+      - series: effect_raft_watch_reruns_total{cluster="c", node="n1", query="app/Fleet.All"}
+        values: 0+60000x20
+      - series: effect_raft_watches_untracked{cluster="c", node="n1", query="app/Fleet.Settings"}
+        values: 2000x20
+      - series: effect_raft_watch_reruns_total{cluster="c", node="n1", query="app/Fleet.Settings"}
+        values: 0+2000x20
+    alert_rule_test:
+      - alertname: RaftWatchesAreUntracked
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, node: n1, query: app/Fleet.All }
+            exp_annotations:
+              summary: Writes keep rerunning 2000 watches of app/Fleet.All on n1
+              description: The query depends on a whole map or state. Read a Table by key or by prefix instead.
+
   - name: a stuck outbox fires, but neither a single failure nor failures among successes do
     interval: 1m
     input_series:
@@ -423,3 +443,56 @@ tests:
             exp_annotations:
               summary: The periods of the leases of app/Fleet.alive in cluster kv keep restarting
               description: Elections or stalls of the leader delay the expiry of dead holders. Run `effect-raft status`, and check the load.
+
+  - name: a lasting overload by clients fires, but a crowd that connects once does not
+    interval: 1m
+    input_series:
+      - series: effect_raft_clients_connected{cluster="kv", node="n1"}
+        values: 9000x20
+      - series: effect_raft_clients_connected{cluster="kv", node="n2"}
+        values: 0x15 4000x4
+      - series: effect_raft_clients_limit{cluster="kv", node="n1"}
+        values: 12288x20
+      - series: effect_raft_clients_limit{cluster="kv", node="n2"}
+        values: 12288x20
+      - series: effect_raft_clients_refused_total{cluster="kv", node="n1", reason="Full"}
+        values: 0+5x20
+      - series: effect_raft_clients_refused_total{cluster="kv", node="n2", reason="Full"}
+        values: 0x17 500x2
+      - series: effect_raft_client_requests_shed_total{cluster="kv", node="n1", reason="Crowded"}
+        values: 0+100x20
+      - series: effect_raft_client_requests_shed_total{cluster="kv", node="n2", reason="Crowded"}
+        values: 0x17 9000x2
+      - series: effect_raft_sessions_evicted_total{cluster="kv", node="n1"}
+        values: 0+2000x20
+      - series: effect_raft_sessions_evicted_total{cluster="kv", node="n2"}
+        values: 0x12 10000x7
+    alert_rule_test:
+      - alertname: RaftClientsNearLimit
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: kv, node: n1 }
+            exp_annotations:
+              summary: "n1 of cluster kv has 9000 clients, over two thirds of its limit"
+              description: "Raise `ulimit -n` and `maxClients`, and list every member in the clients' `members`."
+      - alertname: RaftRefusesClients
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: kv, node: n1, reason: Full }
+            exp_annotations:
+              summary: "n1 of cluster kv keeps refusing clients: Full"
+              description: "Its log has the details. `Unfinished` means that the node, the clients or the network are too slow."
+      - alertname: RaftShedsRequests
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: kv, node: n1, reason: Crowded }
+            exp_annotations:
+              summary: "n1 of cluster kv keeps turning requests away: Crowded"
+              description: "`Crowded` needs a faster CPU or fewer requests. `Full` needs a higher `maxRequests` or `maxRequestBytes`."
+      - alertname: RaftEvictsSessionsQuickly
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: kv, node: n1 }
+            exp_annotations:
+              summary: "n1 of cluster kv replaces all client sessions within 10 minutes"
+              description: "Waiting commands can fail with `Unknown`. Share one client per process."

@@ -10,18 +10,28 @@ import { Fleet } from "../../packages/raft/test/Leases/Fleet.ts"
 import { startMember } from "../../packages/sql/test/singleMember.ts"
 import * as TestNodes from "../fixtures/TestNodes.ts"
 
+const clientCounts = () => ({
+  connected: 1,
+  limit: 2,
+  refused: { Full: 0, Secret: 0, Certificate: 0, Unfinished: 0, Other: 0 }
+})
+
 /** The metrics output of a cluster that is set up to export every metric. */
 export const printed = Effect.gen(function*() {
   const nodes = yield* TestNodes.make({
     storage: (_, storage) => ({ ...storage, size: () => 1 }),
     transport: (_, __, { join }) => ({
-      join: (self, receive) => Effect.map(join(self, receive), (all) => ({ ...all, certificateRemaining: () => 1 }))
+      join: (self, receive) =>
+        Effect.map(join(self, receive), (all) => ({ ...all, certificateRemaining: () => 1, clientCounts }))
     })
   })
   const leader = yield* nodes.awaitLeader
   yield* TestNodes.result(leader.raft.propose("a"))
   yield* MixedCluster.make({ ids: ["mixed"] })
-  yield* MixedCluster.make({ ids: ["timed"], node: (_, options) => Replicated.node([Locks.layer, Fleet.layer], options) })
+  yield* MixedCluster.make({
+    ids: ["timed"],
+    node: (_, options) => Replicated.node([Locks.layer, Fleet.layer], options)
+  })
   const sql = yield* startMember({ id: "sql", bootstrap: { members: [{ id: "sql", address: "sql" }] } })
   yield* MixedCluster.run(sql`CREATE TABLE t (a)`)
   const counts = { waiting: 1, running: 0, failed: 0 }
