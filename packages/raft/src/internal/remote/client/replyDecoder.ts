@@ -58,6 +58,9 @@ export const resultOfCommand = (
 /** Decodes a change, or returns `Missed` if this version cannot decode it. */
 export const changeOf = (commands: ReadonlyMap<string, Operation>, change: EncodedChange): Change => {
   if (change._tag === "Due" && change.queue !== undefined) return { ...change, _tag: "Outbox", queue: change.queue }
+  if (change._tag === "Due" && change.expired !== undefined) {
+    return { _tag: "Expired", ...change.expired, at: change.at, now: change.now }
+  }
   if (change._tag !== "Applied") return change
   const { at, payload, reply, tag } = change
   try {
