@@ -26,7 +26,8 @@ const writers = [
     last: "0.13.0",
     writer: "raftNode/LedgerWriter.ts",
     files: inRaftNode("StoredLedger.ts", "Ledger.ts")
-  }
+  },
+  { since: "0.14.0", writer: "raftNode/LeaseWriter.ts", files: inRaftNode("StoredLeases.ts") }
 ]
 
 const release = releases.find((each) => each === process.argv[2])
