@@ -1,11 +1,14 @@
 /** Tests the renewals and expiries of leases in a simulated cluster. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
-import { Cause, Effect, Fiber, Metric, Option, Random, Schema } from "effect"
+import { Cause, Effect, Fiber, Logger, Metric, Option, Random, Schema } from "effect"
 import { Leases, Outbox, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { channel } from "../../src/internal/leases/messages.ts"
 import { fieldsOf } from "../../src/internal/service/definition/fieldOperations.ts"
 import { find } from "../../src/internal/service/definition/registry.ts"
+import * as FakePart from "../internal/parts/FakePart.ts"
+import { counter } from "../internal/parts/MixedCluster.ts"
 import { type Cluster, down, Fleet, join, scenario, send, status } from "./Fleet.ts"
 
 const followerOf = (cluster: Cluster) =>
@@ -95,6 +98,20 @@ it.effect("`hold` returns the result of its work, and starts none for a revoked 
       assert.deepStrictEqual(yield* down, [])
       assert.include(yield* failureOf(Leases.hold(Fleet, "down" as never, lease)), "down is not a Leases.schema")
     })), alone))
+
+it.effect("a service's leases work beside a part and another service", () =>
+  TestCluster.scenario(
+    (options) =>
+      Replicated.node([FakePart.make(FakePart.Words, new FakePart.FakeDisk(), {}), counter(), Fleet.layer], options),
+    Effect.fn(function*(cluster) {
+      const [a, b] = yield* cluster.leader.run(Effect.all([join("a", 1000), join("b", 1000), join("c", 1000)]))
+      const hold = (lease: Leases.Lease) => Leases.hold(Fleet, "alive", lease, Effect.sleep(2000))
+      const holders = [cluster.leader.run(hold(a)), Effect.provide(hold(b), cluster.client([Fleet]))]
+      yield* Effect.all(holders, { concurrency: 2 })
+      assert.deepStrictEqual(yield* cluster.leader.run(down), ["c"])
+    }),
+    alone
+  ).pipe(Effect.provide(Logger.layer([]))))
 
 it.effect("holders that start together do not renew in step", () => {
   const renewals: Array<unknown> = []

@@ -40,6 +40,8 @@ export interface Use {
  * - `"app/Events.All"` allows one query or command. An allowed query may also be watched.
  * - `"app/Events.changes"` allows the change feed, which includes the payload and reply of every command.
  * - `"app/Events"` allows the whole service, apart from the workers of its queues.
+ * - `"app/Fleet.alive.renew"` allows `Leases.hold` for the field `alive`. It is a query with the payload
+ *   `{ key, token }`. No name allows a client to expire a lease.
  * - `Outbox.permission(Events, "mails")` allows the worker of a queue, with its lock. A predicate receives that name as
  *   the `service` and `name` of a command without a payload.
  * - In a node's `allows`, `"effect-raft/Sql"` allows a whole part. A predicate receives it as a command without a

@@ -148,9 +148,9 @@ export class LeaderLoop {
     alarms.raise(
       "deadline",
       name,
-      `${count} of the leases in ${name} cannot expire, because \`onOutcome.${field}\` fails. The leader's log has the ` +
-        "error. Correct the data or revoke the lease with a command, or deploy a fix with a higher `version` in " +
-        "`Leases.schema` and `previousOutcome`"
+      `${count} of the leases in ${name} cannot expire, because \`onOutcome.${field}\` fails. ` +
+        "The leader's log has the error. Correct the data or revoke the lease with a command, or deploy a fix with " +
+        "a higher `version` in `Leases.schema` and with `previousOutcome`"
     )
   }
 }

@@ -27,7 +27,7 @@ export class TimingWheel<A extends Timed> {
     item.slot = undefined
   }
 
-  /** Removes the items that are due, and visits them in order. It passes every slot, so time must move in small steps. */
+  /** Removes the due items, and visits them in order. It passes every slot, so time must move in small steps. */
   takeUntil(now: number, visit: (item: A) => void): void {
     while (this.next * resolution <= now) {
       const items = this.slots.get(this.next) ?? []
