@@ -52,6 +52,15 @@ describe("a node", () => {
       assert.strictEqual((yield* startNodeM(options)).clientCounts?.().limit, FileLimit.maxClientsOf(options, files))
     }).pipe(quiet))
 
+  it.live("gives a client's handshake much longer than a member's", () =>
+    Effect.gen(function*() {
+      const m = yield* startNodeM({ handshakeTimeout: 500, secret: Redacted.make("a secret that is long enough") })
+      const client = yield* connectedPeer(m.port, { node: "c", isClient: true, hasSecret: true })
+      const member = yield* connectedPeer(m.port, { node: "n", hasSecret: true })
+      yield* eventually("the member is disconnected", () => member.isClosed)
+      assert.isFalse(client.isClosed)
+    }).pipe(quiet))
+
   it.live("keeps an idle client much longer than an idle member", () =>
     Effect.gen(function*() {
       const m = yield* startNodeM({ idleTimeout: 200 })
@@ -77,6 +86,17 @@ const dialling = Effect.fnUntraced(function*(idleTimeout: number) {
 })
 
 describe("a client", () => {
+  it.live("waits much longer for a handshake than an operator", () =>
+    Effect.gen(function*() {
+      const { address } = yield* listen
+      const failureOf = Effect.fnUntraced(function*(node: string) {
+        const { dial } = yield* startNodeM({ handshakeTimeout: 150 }, { node, isClient: true })
+        return (yield* Effect.flip(dial?.({ address }) ?? assert.fail())).detail
+      })
+      assert.match(yield* failureOf("operator-1"), /within 150 ms/)
+      assert.match(yield* failureOf("client-1"), /within 1500 ms|no connection/)
+    }).pipe(quiet))
+
   it.live("closes a connection whose handshake it has given up", () =>
     Effect.gen(function*() {
       const { dialled, node } = yield* dialling(60_000)

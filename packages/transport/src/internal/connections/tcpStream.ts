@@ -30,8 +30,15 @@ export const withCertificateError = (credentials: Credentials | undefined) => (c
   return problem === undefined ? closeReason : refuse("Certificate", `${closeReason.message}: ${problem}`)
 }
 
-/** Creates the `open` function of one node or client. */
-export const opener = (credentials: Credentials | undefined, isClient: boolean): NodeContext["open"] => {
+/**
+ * Creates the `open` function of one node or client. `connectTimeout` limits the TCP connection, but not the TLS
+ * handshake, which may wait in the queue of a crowded node.
+ */
+export const opener = (
+  credentials: Credentials | undefined,
+  isClient: boolean,
+  connectTimeout = 0
+): NodeContext["open"] => {
   const records = new RecordOrder()
   return (member, start) => {
     const location = locate(member.address)
@@ -44,6 +51,8 @@ export const opener = (credentials: Credentials | undefined, isClient: boolean):
       const onResponse = records.watch(member.address, socket)
       const fail = (error: Error) => resume(Effect.fail(endingOf(error)))
       socket.once("error", fail)
+      socket.setTimeout(connectTimeout, () => socket.destroy(new Error(`no connection within ${connectTimeout} ms`)))
+      socket.once("connect", () => socket.setTimeout(0))
       socket.once(ready, () => {
         socket.off("error", fail)
         const conversation = start(socket)

@@ -29,6 +29,15 @@ type Connect = (failover: Failover.Failover, requestTimeout: number) => Effect.E
  */
 export const parts = Attachment.make<Connect>("RemotePart")
 
+/** The codecs of each service. A process with many clients compiles them once. */
+const operations = new WeakMap<Described, ReturnType<typeof Operations.of>>()
+
+const operationsOf = (described: Described) => {
+  const found = operations.get(described) ?? Operations.of(described)
+  operations.set(described, found)
+  return found
+}
+
 /** The interval between refreshes of the member list, in milliseconds. */
 const refreshInterval = 60_000
 
@@ -70,7 +79,7 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
   }
 
   const ofService = (described: Described): Readonly<Record<string, Operate>> => {
-    const { commands, queries } = Operations.of(described)
+    const { commands, queries } = operationsOf(described)
     const client = clients.attach<Record<string, Operate>>({}, described)
     const callOf = CallSpans.ofService(described.id, "client", {})
     for (const [tag, operation] of commands) {
