@@ -8,7 +8,7 @@ import * as Seeds from "../fixtures/Seeds.ts"
 import { layer, readNames, Store, writeNames } from "./Store.ts"
 
 const ids = ["n1", "n2", "n3"]
-const config = { electionTimeout: 2500, heartbeatInterval: 500, entriesKept: 0 }
+const config = { electionTimeout: 2500, heartbeatInterval: 500, entriesKept: 1 }
 
 const below = (limit: number) => Random.nextIntBetween(0, limit - 1)
 

@@ -65,3 +65,19 @@ it.effect("the metrics name a query that reads a whole table", () =>
       )
       assert.isAbove(Number(valueOf("watch_round_seconds_count")), 0)
     })), { nodes: 1 }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())))
+
+it.effect("writes that do not concern a watch do not postpone its refresh", () => {
+  let runs = 0
+  return TestCluster.scenario(
+    RaftNode.serve([layer({ onRun: () => runs++ })]),
+    (cluster) =>
+      cluster.leader.run(Effect.gen(function*() {
+        yield* write("point", 0, 0)
+        yield* watchTen("row", { refreshInterval: 2000, maxAge: 700 })
+        runs = 0
+        for (let a = 1; a <= 9; a++) yield* write("point", a, 0)
+        assert.strictEqual(runs, 20)
+      })),
+    { nodes: 1 }
+  )
+})

@@ -1,6 +1,6 @@
 /** Tests that a watch detects changes that `Equal.equals` misses. */
 import { assert, it } from "@effect/vitest"
-import { Equal, Hash, HashMap, HashSet, Schema } from "effect"
+import { Equal, Hash, HashMap, HashSet, Option, Result, Schema } from "effect"
 import { isSameResult } from "../../../../src/internal/service/watch/sameResult.ts"
 
 class User extends Schema.Class<User>("User")({ id: Schema.Int, name: Schema.String }) {
@@ -24,4 +24,13 @@ it.each<readonly [string, (all: ReadonlyArray<User>) => unknown]>([
 ])("a change in %s is detected, and the insertion order is ignored", (_, make) => {
   assert.isFalse(isSameResult({ all: make(users("bob")) }, { all: make(users("eve")) }))
   assert.isTrue(isSameResult({ all: make(users("bob")) }, { all: make(users("bob").toReversed()) }))
+})
+
+it("arrays, structs, options and results are compared without hashing their content", () => {
+  const unhashable = { [Hash.symbol]: () => assert.fail("hashed"), [Equal.symbol]: () => false }
+  const resultOf = (...rest: ReadonlyArray<unknown>) => Result.succeed([Option.some({ unhashable }), ...rest])
+  assert.isTrue(isSameResult(resultOf(), resultOf()))
+  assert.isFalse(isSameResult(resultOf(), resultOf(undefined)))
+  assert.isFalse(isSameResult(resultOf(Result.succeed(1)), resultOf(Result.fail(1))))
+  assert.isFalse(isSameResult(resultOf([]), resultOf({})))
 })
