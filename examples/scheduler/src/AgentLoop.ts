@@ -11,7 +11,7 @@ const retries = Schedule.jittered(Schedule.spaced("1 second"))
 
 const runAssignments = Effect.fnUntraced(function*({ key: agent, token }: Leases.Lease, execute: Execute) {
   const scheduler = yield* Scheduler
-  const running = yield* FiberMap.make<number>()
+  const running = yield* FiberMap.make<number, never, Replicated.RequestError>()
   const run = (task: Task) =>
     execute(task, token).pipe(
       Effect.andThen(
