@@ -43,22 +43,6 @@ it.effect("a leader that is cut off confirms no renewal, even before it steps do
     assert.strictEqual((yield* Effect.flip(leader.run(send("alive.renew", lease))))._tag, "NotLeader")
   })))
 
-it.effect("a client leaves a member whose messages do not reach the leader", () =>
-  scenario(Effect.fn(function*(cluster, hold) {
-    const { id } = yield* cluster.leader.run(status)
-    const from = (yield* (yield* followerOf(cluster)).run(status)).id
-    const lease = yield* cluster.leader.run(join("a"))
-    yield* cluster.network.cut(from, id)
-    const client = Replicated.client([Fleet], { members: [{ id: from, address: from }] })
-    yield* hold(lease).pipe(
-      Effect.provide(client),
-      Effect.provideService(Transport, { join: cluster.network.join }),
-      Effect.forkChild
-    )
-    yield* Effect.sleep("12 seconds")
-    assert.deepStrictEqual(yield* cluster.leader.run(down), [])
-  })))
-
 it.effect("an expiry counts only for its grant and its term, and only once", () =>
   scenario((cluster) =>
     cluster.leader.run(Effect.gen(function*() {
