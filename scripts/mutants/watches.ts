@@ -2,6 +2,7 @@
 import type { Row } from "./Mutant.ts"
 
 const test = "test/watches/differential.search.test.ts"
+const unit = "packages/raft/test/internal/service/watch/readSets.test.ts"
 
 export const watches: ReadonlyArray<Row> = [
   {
@@ -18,7 +19,7 @@ export const watches: ReadonlyArray<Row> = [
     find: "if (path !== undefined) this.#exposed.add(path)",
     replace: "",
     removes: "reruns a query whose result holds a table after each change of that table",
-    test
+    test: unit
   },
   {
     name: "write-reruns-every-watch",
@@ -26,6 +27,6 @@ export const watches: ReadonlyArray<Row> = [
     find: "if (this.#compared === undefined) return",
     replace: "if (this.#floor >= 0) return",
     removes: "reruns only the watches that have read what a write has changed",
-    test: "test/watches/reruns.test.ts"
+    test: unit
   }
 ]

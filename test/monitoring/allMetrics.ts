@@ -1,6 +1,6 @@
 /** Collects every metric that effect-raft exports. */
 import * as MetricsRoute from "@effect-raft/transport/MetricsRoute"
-import { Effect, Metric } from "effect"
+import { Effect, Metric, Stream } from "effect"
 import { Locks, Replicated } from "effect-raft"
 import { TestClock } from "effect/testing"
 import { exportGauges } from "../../packages/raft/src/internal/work/workGauges.ts"
@@ -27,7 +27,9 @@ export const printed = Effect.gen(function*() {
   })
   const leader = yield* nodes.awaitLeader
   yield* TestNodes.result(leader.raft.propose("a"))
-  yield* MixedCluster.make({ ids: ["mixed"] })
+  const { counter } = (yield* MixedCluster.make({ ids: ["mixed"] })).get("mixed")
+  const totals = Stream.provideService(Replicated.watch(MixedCluster.Counter, "Total"), MixedCluster.Counter, counter)
+  yield* MixedCluster.run(Stream.runForEach(Stream.take(totals, 2), () => counter.Add({ amount: 1 })))
   yield* MixedCluster.make({
     ids: ["timed"],
     node: (_, options) => Replicated.node([Locks.layer, Fleet.layer], options)
