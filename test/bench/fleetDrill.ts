@@ -1,6 +1,6 @@
 /**
  * `pnpm torture --only fleet`: a crowd of agents connects at once to three members, all installed from tarballs, and
- * must be served within a minute. Then the leader and 1% of the agents are killed, and exactly those agents must expire.
+ * must be served within a minute. Then the leader and 1% of the agents are killed, and only those agents must expire.
  */
 import assert from "node:assert/strict"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -38,7 +38,7 @@ const kill = async (cluster: Cluster.Cluster, survivors: Fleet.Fleet, victims: F
   // A survivor that has not reached the new leader expires no earlier than the victims.
   await sleep(2000 * Fleet.leaseSeconds)
   assert.deepEqual((await expiredIn(survivors)).toSorted(), victims.names.toSorted())
-  console.log(`✓ exactly the ${victims.names.length} killed agents expired, ${untilExpired} s after the leader's kill`)
+  console.log(`✓ exactly the ${victims.names.length} killed agents expired, after ${untilExpired} s`)
 }
 
 const checkSurvivors = async (survivors: Fleet.Fleet): Promise<void> => {

@@ -6,6 +6,9 @@ const Work = Table.schema(Schema.String, Schema.Struct({ value: Schema.String })
 const Names = Schema.Array(Schema.String)
 const agent = Schema.String
 
+/** Agents on other machines need a secret. Without one, a member would look up the local user of each connection. */
+export const clientSecret = "the secret of the benchmark's agents"
+
 export class Agents extends Replicated.Service<Agents>()("bench/Agents", {
   state: Schema.Struct({ work: Work, alive: Leases.schema(), expired: Names }),
   commands: {

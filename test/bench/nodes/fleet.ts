@@ -6,13 +6,16 @@
  * Its only workload waits, so that a burst can profile the agents' load. `count` is 1 on the leader, and otherwise 0.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Effect } from "effect"
+import { ConfigProvider, Effect, Layer } from "effect"
 import { Raft } from "effect-raft"
-import { Agents } from "./Agents.ts"
+import { Agents, clientSecret } from "./Agents.ts"
 import * as BurstRunner from "./BurstRunner.ts"
 import * as Member from "./member.ts"
 
 const [nodeArgs] = Member.parseArguments()
+
+const secrets = { RAFT_TCP_SECRET: "the secret of the benchmark's members", RAFT_TCP_CLIENT_SECRET: clientSecret }
+const settings = ConfigProvider.layerAdd(ConfigProvider.fromEnv({ env: secrets }), { asPrimary: true })
 
 const program = Effect.gen(function*() {
   const raft = yield* Raft.Raft
@@ -21,4 +24,4 @@ const program = Effect.gen(function*() {
   yield* BurstRunner.serve({ wait: Effect.sleep(100) }, () => leaders)
 })
 
-NodeRuntime.runMain(Effect.provide(program, Member.layer(nodeArgs, [Agents.layer])))
+NodeRuntime.runMain(Effect.provide(program, Layer.provide(Member.layer(nodeArgs, [Agents.layer]), settings)))

@@ -6,11 +6,11 @@
  * See `Fleet.ts` for the requests.
  */
 import { TcpTransport } from "@effect-raft/transport"
-import { Console, Deferred, Effect, FiberSet, Layer, Random, References, Schedule, Stream } from "effect"
+import { Console, Deferred, Effect, FiberSet, Layer, Random, Redacted, References, Schedule, Stream } from "effect"
 import { Leases, Replicated } from "effect-raft"
 import { randomBytes } from "node:crypto"
 import { createInterface } from "node:readline"
-import { Agents } from "./Agents.ts"
+import { Agents, clientSecret } from "./Agents.ts"
 import * as BurstRunner from "./BurstRunner.ts"
 import * as Member from "./member.ts"
 
@@ -20,7 +20,10 @@ const { members } = Member.addresses({ id: "", ports: ports.split(",").map(Numbe
 const names = Array.from({ length: Number(count) }, (_, index) => `a${Number(first) + index}`)
 
 const client = Layer.fresh(
-  Layer.provide(Replicated.client([Agents], { members, cluster: Member.cluster }), TcpTransport.layerClient())
+  Layer.provide(
+    Replicated.client([Agents], { members, cluster: Member.cluster }),
+    TcpTransport.layerClient({ clientSecret: Redacted.make(clientSecret) })
+  )
 )
 
 const retry = Effect.retry(Schedule.jittered(Schedule.spaced(500)))

@@ -137,15 +137,14 @@ const measureEtcd = (options: Options): Promise<Measured> =>
 
 const conditions = (options: Options): string => {
   const { bursts, intervals, warmUp } = planOf(options)
+  const rate = 1000 / writeInterval
   return "Three members on loopback without TLS, and agents in other processes. Each agent has its own client and "
     + `connection, watches one row, and renews a lease of ${Fleet.leaseSeconds} s three times in each period. CPU `
-    + "time and resident memory are sums over the members. An agent is served once it has its row's value and its first "
-    + `renewal. The idle holders are measured over ${intervals} of their renewal intervals, soon after they connect. `
-    + `Then the leases are revoked, and one client makes ${bursts * writesPerBurst} writes, at up to `
-    + `${
-      1000 / writeInterval
-    } per second. The CPU time of the idle watchers is subtracted from that of the writes. All `
-    + `sizes of a round share one cluster, which warms up with ${warmUp.toLocaleString("en-US")} writes.`
+    + "time and resident memory are sums over the members. An agent is served once it has its row's value and its "
+    + `first renewal. The idle holders are measured over ${intervals} of their renewal intervals, soon after they `
+    + `connect. Then the leases are revoked, and one client makes ${bursts * writesPerBurst} writes, at up to ${rate} `
+    + "per second. The CPU time of the idle watchers is subtracted from that of the writes. All sizes of a round "
+    + `share one cluster, which warms up with ${warmUp.toLocaleString("en-US")} writes.`
 }
 
 export const fleet: Table = {
@@ -157,15 +156,15 @@ export const fleet: Table = {
   contestants: [
     {
       name: ours,
-      settings: "`Replicated.client`, `Replicated.watch`, `Leases.hold` and `RaftNode`, all defaults",
+      settings:
+        "`Replicated.client`, `Replicated.watch`, `Leases.hold` and `RaftNode`, all defaults, with a `clientSecret`",
       measure: measureOurs,
       runsBeside: true
     },
     {
       name: Etcd.name,
-      settings:
-        `version ${etcdRelease} with its Go client, all defaults. The agents are spread evenly over the members, `
-        + "and the writer calls the leader",
+      settings: `version ${etcdRelease} with its Go client, all defaults, without authentication. The agents are `
+        + "spread evenly over the members, and the writer calls the leader",
       prepare: () => Etcd.prepare("etcd-agents", etcdRelease),
       measure: measureEtcd
     }
