@@ -6,7 +6,6 @@ import { Leases, Outbox, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { channel } from "../../src/internal/leases/messages.ts"
 import { fieldsOf } from "../../src/internal/service/definition/fieldOperations.ts"
-import { find } from "../../src/internal/service/definition/registry.ts"
 import * as FakePart from "../internal/parts/FakePart.ts"
 import { counter } from "../internal/parts/MixedCluster.ts"
 import { type Cluster, down, Fleet, join, scenario, send, status } from "./Fleet.ts"
@@ -238,15 +237,13 @@ describe("tokens", () => {
 })
 
 it("`hold` accepts only a field of leases, and each field has its kind", () => {
-  class Both extends Replicated.Service<Both>()("test/Both", {
+  const definition = {
     state: Schema.Struct({ alive: Leases.schema(), mails: Outbox.schema(Schema.String), count: Schema.Int }),
     commands: {},
     queries: {}
-  }) {}
-  const holdOf = <Self, Id extends string, D extends Replicated.Definition>(_: Replicated.ServiceClass<Self, Id, D>) =>
-    Leases.hold<Self, Id, D>
-  expectTypeOf(holdOf(Both)).parameter(1).toEqualTypeOf<"alive">()
-  const { state } = find(Both)
+  }
+  expectTypeOf(Leases.hold<unknown, "test/Both", typeof definition>).parameter(1).toEqualTypeOf<"alive">()
+  const { state } = definition
   assert.deepStrictEqual(fieldsOf(state.ast).map(({ field, kind }) => [field, kind]), [
     ["alive", "leases"],
     ["mails", "queue"]
