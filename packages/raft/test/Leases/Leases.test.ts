@@ -119,7 +119,7 @@ it.effect("holders that start together do not renew in step", () => {
 const metric = (name: string) =>
   Effect.map(Metric.snapshot, (all) => {
     const found = all.find(({ attributes, id }) =>
-      id === `effect_raft_${name}` && attributes?.name === "test/Fleet.alive"
+      id === `effect_raft_${name}` && attributes?.name === "test/Fleet.alive" && attributes.node === "n1"
     )
     const { count, value } = Object(found?.state)
     return Number(count ?? value)
@@ -145,7 +145,7 @@ it.effect("an `onOutcome` that throws blocks only its lease, and raises an alarm
       yield* Fleet.use((fleet) => fleet.Evict({ key: "poison" }))
       yield* Effect.sleep("1 second")
       assert.deepStrictEqual([yield* alarms, yield* metrics], [[], [0, 0, 1, 1, 0]])
-    })), alone).pipe(Effect.provideService(Metric.MetricRegistry, new Map())))
+    })), alone))
 
 describe("a remote client", () => {
   it.effect("renews only the keys that `allows` accepts", () => {
