@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { join } from "node:path"
 import { Authority } from "../../../packages/transport/test/Certificates.ts"
 import * as Child from "../../../test/fixtures/Child.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import { programOf } from "../../../test/fixtures/programs.ts"
 import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
 
 const authority = new Authority("scheduler")
@@ -13,7 +13,7 @@ it.live("runs a submitted task on an agent, over mutual TLS", () =>
     const [port] = yield* freePorts(1)
     const cwd = yield* temporaryDirectory
     const start = (program: string, name: string, variables: Record<string, string>, ...args: Array<string>) => {
-      const { certificate, key } = authority.issue({ name, ...program !== "server" && { usages: ["clientAuth"] } })
+      const { certificate, key } = authority.issue({ name, ...name !== "n1" && { usages: ["clientAuth"] } })
       const env = {
         RAFT_MEMBERS: `n1=127.0.0.1:${port}`,
         RAFT_TCP_TLS_CA: String(authority.certificate),
@@ -21,12 +21,12 @@ it.live("runs a submitted task on an agent, over mutual TLS", () =>
         RAFT_TCP_TLS_KEY: String(key),
         ...variables
       }
-      return Child.start(process.execPath, [join(import.meta.dirname, `../src/${program}.ts`), ...args], { cwd, env })
+      return Child.start(process.execPath, [program, ...args], { cwd, env })
     }
-    const server = yield* start("server", "n1", { RAFT_ID: "n1" })
-    const agent = yield* start("agent", "ann", { AGENT: "ann", TASK_SECONDS: "0" })
-    yield* server.awaitOutput(/leader/)
-    const submitter = yield* start("submit", "submitter", {}, "build")
+    const server = yield* start(programOf("schedulerServer"), "n1", { RAFT_ID: "n1" })
+    const agent = yield* start(programOf("schedulerAgent"), "ann", { AGENT: "ann", TASK_SECONDS: "0" })
+    yield* server.awaitOutput("n1 started at")
+    const submitter = yield* start(programOf("schedulerSubmit"), "submitter", {}, "build")
     assert.strictEqual(yield* Child.whileAllRunning([server, agent], submitter.exited), 0, submitter.output())
     assert.include(submitter.stdout(), "task 1 is finished")
     yield* agent.awaitOutput("ann runs task 1: build")
