@@ -1,4 +1,4 @@
-/** A service whose query runs a generated program. Each step of a program is a way to read the state, or to hide a read. */
+/** A service whose query runs a generated program. Each step is a way to read the state, or to hide a read. */
 import { Equal, HashMap, Iterable, Option, Result, Schema } from "effect"
 import { Leases, Migration, Outbox, Replicated, SortedMap, Table } from "effect-raft"
 import { inspect } from "node:util"

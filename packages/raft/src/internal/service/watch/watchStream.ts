@@ -64,7 +64,7 @@ export const results = (
   )
 }
 
-/** Re-runs the query periodically and when its result changes, until its result differs or it starts to read the clock. */
+/** Re-runs the query periodically and on a change, until its result differs or it starts to read the clock. */
 const poll = (
   node: Node,
   request: QueryRequest,
