@@ -22,7 +22,7 @@ const turns = Effect.replicateEffect(Effect.yieldNow, 200)
 
 const pass = (duration: Duration.Input) => Effect.all([turns, TestClock.adjust(duration), turns])
 
-/** A client of two members that answer at once, except for long polls. Each names the other as the leader at first. */
+/** A client of two members that hold only long polls. The leader is the member that it does not reach first. */
 const make = Effect.gen(function*() {
   const open = new Set<string>()
   const seen = { probes: 0, verified: 0, polls: new Array<number>(), isSilent: false }
