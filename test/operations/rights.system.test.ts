@@ -374,7 +374,7 @@ it.live("a client with a new member's certificate fails over to a node that know
     const { address, services } = yield* start(overTls)
     yield* Context.get(services, Raft).addLearner({ id: "n2", address: yield* addressOn(overTls) })
     const warnings: Array<string> = []
-    const total = yield* Counter.use((counter) => counter.Add()).pipe(
+    const add = Counter.use((counter) => counter.Add()).pipe(
       Effect.provide(
         Replicated.client([Counter], { members: [{ address: unaware }, { address }] }).pipe(
           Layer.provide(TcpTransport.layerClient(tlsOf("n2"))),
@@ -383,7 +383,8 @@ it.live("a client with a new member's certificate fails over to a node that know
       ),
       Effect.provideService(References.MinimumLogLevel, "Warn")
     )
-    assert.strictEqual(total, 1)
+    // Each new client starts at a random member.
+    for (let total = 1; total <= 30 && warnings.length === 0; total++) assert.strictEqual(yield* add, total)
     assert.include(warnings.join(), "could also serve a node")
   }).pipe(quiet))
 
