@@ -26,7 +26,7 @@ const make = (spread: number, respond: (member: string) => Partial<Response> = (
       return latency === 0 ? response : Effect.delay(response, latency)
     }
   })
-  const send = (times: number, request = query) =>
+  const send = (times: number, request: Request = query) =>
     settle(Effect.replicateEffect(failover.request(request, 5000), times), 10)
   return { contacted, send }
 }
