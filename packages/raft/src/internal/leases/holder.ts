@@ -13,9 +13,9 @@ export type Query = (payload: Renewal, options: { readonly maxAge: number }) => 
 
 /**
  * The pause between two renewals, as a part of the period. The first pause has a wide range, so that holders that start
- * together do not renew in step.
+ * together do not renew in step. Below a tenth, the least time that `renew` allows an attempt could exceed the 80%.
  */
-const pauses = { leastFirst: 0.05, least: 0.3, most: 0.4 }
+const pauses = { leastFirst: 0.1, least: 0.3, most: 0.4 }
 
 export const hold = Effect.fnUntraced(function*<A, E, R, Lost extends { readonly _tag: "Lost" }>(
   query: Query,
