@@ -111,13 +111,14 @@ describe.each(places.flatMap((place) => [[place, eachSecond], [place, {}]] as co
       "emits an item at its date without a log entry, and its removal immediately, with %j",
       (options) =>
         scenario(place, function*({ cluster }) {
-          const commit = Effect.map(cluster.leader.run(Raft.Raft.use((raft) => raft.status)), (status) => status.commit)
+          // A follower may commit its own command before the leader does, so the leader's commit index may lag.
+          const last = Effect.map(cluster.leader.run(Raft.Raft.use((raft) => raft.status)), (status) => status.last)
           yield* add("a", 2500)
-          const [before, results] = [yield* commit, yield* collect(next({ ...options, ...interval }))]
+          const [before, results] = [yield* last, yield* collect(next({ ...options, ...interval }))]
           yield* Effect.sleep(2400)
           assert.deepStrictEqual(results, [null])
           yield* Effect.sleep(900)
-          assert.deepStrictEqual([results, yield* commit], [[null, "a"], before])
+          assert.deepStrictEqual([results, yield* last], [[null, "a"], before])
           yield* Effect.andThen(remove("a"), Effect.sleep(300))
           assert.deepStrictEqual(results, [null, "a", null])
         })
