@@ -136,13 +136,17 @@ export class StateView {
       this.#record(path, Topics.names(path))
       return struct
     }
+    const inspected = () => {
+      this.#record(path, path)
+      return struct
+    }
     const expose = () => {
       this.#exposed.add(path)
       return false
     }
     // A frozen target would have to return its own fields. Node's `inspect` bypasses the traps, and sees the target.
     return new Proxy(
-      { [NodeInspectSymbol]: expose },
+      { [NodeInspectSymbol]: inspected },
       {
         get: (_, name) => get(name),
         has: (_, name) => name in listed(),

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Iterable, Result } from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
+import { inspect } from "node:util"
 import type { ReadSet } from "../../../../src/internal/service/definition/localQueries.ts"
 import { ReadSets } from "../../../../src/internal/service/watch/readSets.ts"
 
@@ -62,6 +63,13 @@ describe("a tracked query", () => {
   it("can clone the state, even if it would catch the error", () => {
     assert.strictEqual(watching((state) => structuredClone(state).count).value, 0)
     assert.isTrue(watching((state) => Result.isSuccess(Result.try(() => structuredClone(state)))).value)
+  })
+
+  it("prints the state as it is, and then depends on all of it", () => {
+    const printed: Array<string> = []
+    const { state, wakes } = watching((state) => [state.count, printed.push(inspect(state))])
+    assert.deepStrictEqual(printed, [inspect(state)])
+    assert.isTrue(wakes(setRow(9)))
   })
 
   it("depends on the whole of an unsealed state", () => {
