@@ -4,7 +4,7 @@
  * Each process takes `<port,port,port> <first agent> <agents>`, and prints a line once the cluster responds. It answers
  * each of these requests with a `Response`:
  *
- * - `join`: all agents connect at once. Each watches its row, takes a lease of 10 s, and renews it.
+ * - `join`: all agents connect concurrently. Each watches its row, takes a lease of 10 s, and renews it.
  * - `release`: the agents stop their renewals, and their leases are revoked. They continue to watch.
  * - `write <count> <interval in ms>`: each write concerns a random agent, and waits for that agent's watch.
  * - `status`: does nothing.

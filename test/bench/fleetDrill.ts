@@ -1,6 +1,6 @@
 /**
- * `pnpm torture --only fleet`: a crowd of agents connects at once to three members, all installed from tarballs, and
- * must be served within a minute. Then the leader and 1% of the agents are killed, and only those agents must expire.
+ * `pnpm torture --only fleet`: a crowd of agents connects concurrently to three members, all installed from tarballs,
+ * and must be served within a minute. Then the leader and 1% of the agents are killed. Only those agents must expire.
  */
 import assert from "node:assert/strict"
 import { setTimeout as sleep } from "node:timers/promises"

@@ -55,7 +55,7 @@ const residentMiB = (pid: number): number =>
   Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1024
 
 const measureCrowd = async ({ cluster, profile }: Run, fleet: Fleet.Fleet, size: string): Promise<Measured> => {
-  const what = `${size} agents connect at once`
+  const what = `${size} agents connect concurrently`
   const join = () => fleet.all("join")
   const { length, used } = await costOf(cluster, () => profile?.(what, join) ?? join())
   return [{ what, unit: "s until served", value: length / 1000 }, { what, unit: "CPU s", value: used / 1000 }]
