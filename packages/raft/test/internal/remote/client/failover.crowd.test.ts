@@ -10,7 +10,12 @@ const ids = ["n1", "n2", "n3"]
 const query: Request = { see: ["app/Counter", "Total", {}], seen: 0, wait: 1000 }
 
 /** A client that is configured with bare addresses, in another order than the members report. n1 is the leader. */
-const make = (spread: number, respond: (member: string) => Partial<Response> = () => ({}), latency = 0) => {
+const make = (
+  spread: number,
+  respond: (member: string) => Partial<Response> = () => ({}),
+  latency = 0,
+  cutOff = ""
+) => {
   const contacted: Array<string> = []
   const idOf = (member: string) => member.replace("address of ", "")
   let members = ids.map((id) => `address of ${id}`).reverse()
@@ -22,7 +27,8 @@ const make = (spread: number, respond: (member: string) => Partial<Response> = (
     updateMembers: () => void (members = ids),
     request: (member) => {
       contacted.push(idOf(member))
-      const response = Effect.succeed(JSON.stringify({ seen: 1, leader: "n1", ...list, ...respond(idOf(member)) }))
+      const leader = idOf(member) === cutOff ? undefined : "n1"
+      const response = Effect.succeed(JSON.stringify({ seen: 1, leader, ...list, ...respond(idOf(member)) }))
       return latency === 0 ? response : Effect.delay(response, latency)
     }
   })
@@ -49,6 +55,13 @@ describe("a quiet client", () => {
         yield* send(3)
         assert.deepStrictEqual(contacted, ["n2", other, other])
       }
+    }))
+
+  it.effect("leaves a node that knows no leader, whose stale reads may never advance", () =>
+    Effect.gen(function*() {
+      const { contacted, send } = make(0.6, undefined, 0, "n2")
+      yield* send(3)
+      assert.deepStrictEqual(contacted, ["n2", "n1", "n1"])
     }))
 
   it.effect("stays at a crowded member, however often that turns it away", () =>
