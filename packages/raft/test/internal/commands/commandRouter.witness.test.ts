@@ -95,6 +95,18 @@ it.effect("a remote change stream that first contacts a witness misses no change
       assert.deepStrictEqual(changes.map((change) => change._tag === "Applied" && change.reply), [1, 2, 3])
     }), withWitness).pipe(silent))
 
+it.effect("a remote command that first contacts a witness does not wait there", () =>
+  TestCluster.scenario(locksSecond, (cluster) =>
+    Effect.gen(function*() {
+      yield* Effect.delay(cluster.leader.run(add), "10 seconds")
+      const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
+      const total = yield* Effect.timeout(add, "500 millis").pipe(
+        Effect.provide(Replicated.client([Counter], { members })),
+        Effect.provideService(Transport, { join: cluster.network.join })
+      )
+      assert.strictEqual(total, 2)
+    }), withWitness).pipe(silent))
+
 it.effect.each(
   [
     ["withLock", Locks.withLock("x", () => Effect.void)],
