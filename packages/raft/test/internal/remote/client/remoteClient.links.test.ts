@@ -6,13 +6,16 @@ import * as Replicated from "effect-raft/Replicated"
 import { type Connection, type Notes, type Self, Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import * as VirtualTime from "../../../../../../test/fixtures/VirtualTime.ts"
+import { namesOf } from "../../../../src/internal/outbox/exchange.ts"
 import { readRequest, type Request } from "../../../../src/internal/remote/protocol/clientMessages.ts"
 import { decode, encode } from "../../../../src/internal/remote/protocol/requestFraming.ts"
+
+const count = Replicated.query({ success: Schema.Int })
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,
   commands: {},
-  queries: { Total: Replicated.query({ success: Schema.Int }) }
+  queries: { Total: count, "jobs.status1": count }
 }) {}
 
 const members = ["n1", "n2"].map((id) => ({ id, address: id }))
@@ -99,6 +102,14 @@ describe("a client with its own connections", () => {
   test("keeps verifying the connection while it waits for a lock", ({ seen, start }) =>
     Effect.gen(function*() {
       yield* start(Stream.runDrain(Replicated.watch(Locks, "Token", { name: "a" })))
+      yield* pass(2100)
+      assert.deepStrictEqual([seen.polls.length, seen.verified], [1, 4])
+    }))
+
+  test("keeps verifying the connection while it waits for an item of an outbox", ({ seen, start }) =>
+    Effect.gen(function*() {
+      assert.strictEqual(namesOf("jobs").status, "jobs.status1")
+      yield* start(Stream.runDrain(Replicated.watch(Counter, "jobs.status1", {})))
       yield* pass(2100)
       assert.deepStrictEqual([seen.polls.length, seen.verified], [1, 4])
     }))
