@@ -63,7 +63,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} lease(s) of {{ $labels.name }} in cluster {{ $labels.cluster }} are overdue, but do not expire"
-          description: Run `effect-raft alarms`, which reports an `onOutcome` that throws. Otherwise holders keep renewing late, or none reaches the cluster.
+          description: Run `effect-raft alarms`, which reports an `onOutcome` that throws. Otherwise holders keep renewing late.
 
       - alert: RaftLeasesExpireTogether
         # It compares with the count before the expiries. A few holders that stop are normal.

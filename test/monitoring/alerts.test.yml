@@ -428,7 +428,7 @@ tests:
           - exp_labels: { severity: warning, cluster: kv, name: app/Fleet.alive }
             exp_annotations:
               summary: 2 lease(s) of app/Fleet.alive in cluster kv are overdue, but do not expire
-              description: Run `effect-raft alarms`, which reports an `onOutcome` that throws. Otherwise holders keep renewing late, or none reaches the cluster.
+              description: Run `effect-raft alarms`, which reports an `onOutcome` that throws. Otherwise holders keep renewing late.
       - alertname: RaftLeasesExpireTogether
         eval_time: 15m
         exp_alerts:

@@ -65,18 +65,6 @@ it.effect("each election restarts the period", () =>
     assert.deepStrictEqual(yield* cluster.leader.run(down), ["dead"])
   })))
 
-it.effect("a fleet that is silent for more than a period keeps its leases, except for those that stay away", () =>
-  scenario((cluster, hold) =>
-    cluster.leader.run(Effect.gen(function*() {
-      const leases = yield* Effect.forEach(Array.from({ length: 24 }, (_, key) => String(key)), (key) => join(key))
-      const holdFor = (millis: number, held: typeof leases) =>
-        Effect.forEach(held, (lease) => Effect.ignore(Effect.timeout(hold(lease), millis)), { concurrency: 24 })
-      yield* holdFor(5000, leases)
-      yield* Effect.sleep("13 seconds")
-      yield* holdFor(3000, leases.slice(1))
-      assert.deepStrictEqual(yield* down, ["0"])
-    })), alone))
-
 it.effect("`hold` returns the result of its work, and starts none for a revoked or replaced lease", () =>
   scenario((cluster) =>
     cluster.leader.run(Effect.gen(function*() {

@@ -95,27 +95,6 @@ describe("a herd of overdue leases", () => {
   })
 })
 
-describe("a field whose renewals have all stopped", () => {
-  /** Returns how many leases expire in each of six periods. */
-  const expiriesOf = (count: number) => {
-    const { pass, renew } = leaderWith(count, 4000)
-    for (let key = 0; key < count; key++) renew(key)
-    return Array.from({ length: 6 }, () => pass(4000).length)
-  }
-
-  it("waits for six periods if it has 20 leases, and not at all if it has fewer", () =>
-    assert.deepStrictEqual([expiriesOf(20), expiriesOf(19)], [[0, 0, 0, 0, 0, 20], [19, 0, 0, 0, 0, 0]]))
-
-  it("differs from one in which a single holder still renews", () => {
-    const { pass, renew } = leaderWith(20)
-    const keys = [4000, 2000, 4000].flatMap((millis) => {
-      renew(0)
-      return pass(millis)
-    })
-    assert.lengthOf(keys, 19)
-  })
-})
-
 it("at most 400 leases expire in a second, and at most 400 expiries are pending", () => {
   const { pass } = leaderWith(2000)
   pass(11_900)
