@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { type Duration, Effect, Layer, Schema, Stream } from "effect"
 import { Locks } from "effect-raft/Locks"
 import * as Replicated from "effect-raft/Replicated"
+import { FixedMembers } from "effect-raft/shared/FixedMembers"
 import { type Connection, type Notes, type Self, Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import * as VirtualTime from "../../../../../../test/fixtures/VirtualTime.ts"
@@ -113,6 +114,15 @@ describe("a client with its own connections", () => {
       yield* pass(2100)
       assert.deepStrictEqual([seen.polls.length, seen.verified], [1, 4])
     }))
+
+  it.effect("starts at the first of the CLI's fixed members", () =>
+    Effect.gen(function*() {
+      for (let client = 0; client < 12; client++) {
+        const { open, start } = yield* Effect.provideService(make, FixedMembers, true)
+        yield* start(total)
+        assert.strictEqual([...open][0], "n1")
+      }
+    }).pipe(Effect.provide(VirtualTime.layer)))
 
   test("closes its first connection after it has moved to the leader", ({ leader, open, start }) =>
     Effect.gen(function*() {
