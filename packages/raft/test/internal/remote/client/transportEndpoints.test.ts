@@ -1,6 +1,6 @@
 /** Tests how a client detects the state of its connection to a member, in virtual time. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { Unreachable } from "effect-raft/RaftError"
 import type { Notes } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
@@ -85,6 +85,39 @@ describe("a client that sends requests to a member", () => {
       respond("a long one", 2)
       assert.strictEqual(slow(), "a long one")
     }))
+
+  it.effect.each(["connection", "response"])(
+    "extends the wait for a %s while its own process is busy",
+    (awaited) =>
+      Effect.gen(function*() {
+        const clock = yield* Clock.Clock
+        let lag = 0n
+        // Each timer fires 300 ms late.
+        const lagging: Clock.Clock = {
+          ...clock,
+          monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe() + lag,
+          sleep: (duration) => Effect.map(clock.sleep(duration), () => void (lag += 300_000_000n))
+        }
+        yield* Effect.provideService(
+          Effect.gen(function*() {
+            const { send, link } = yield* make
+            link.isUp = awaited === "response"
+            link.found = Effect.never
+            const patient = yield* send({ connect: 500, limit: 500, timeout: 60_000 })
+            yield* TestClock.adjust(2400)
+            assert.isUndefined(patient())
+            yield* TestClock.adjust(200)
+            assert.include(String(patient()), "more time may help")
+
+            const hurried = yield* send({ connect: 500, limit: 500, timeout: 1000 })
+            yield* TestClock.adjust(600)
+            assert.include(String(hurried()), "more time may help")
+          }),
+          Clock.Clock,
+          lagging
+        )
+      })
+  )
 
   it.effect("detects a lost or replaced connection within half a second", () =>
     Effect.gen(function*() {
