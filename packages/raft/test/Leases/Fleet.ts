@@ -14,7 +14,11 @@ export class Fleet extends Replicated.Service<Fleet>()("test/Fleet", {
     Reset: Replicated.command({}),
     ResetAndJoin: Replicated.command({ payload: { key: Schema.String }, success: Leases.Lease })
   },
-  queries: { Down: Replicated.query({ success: Keys }) }
+  queries: {
+    Down: Replicated.query({ success: Keys }),
+    Keys: Replicated.query({ success: Keys }),
+    Size: Replicated.query({ success: Schema.Int })
+  }
 }) {
   static readonly layer = Fleet.toLayer(
     { alive: Leases.empty, down: [] },
@@ -29,7 +33,9 @@ export class Fleet extends Replicated.Service<Fleet>()("test/Fleet", {
         const [alive, lease] = Leases.grant(Leases.empty, key, "10 seconds")
         return [{ ...state, alive }, lease]
       },
-      Down: ({ down }) => down
+      Down: ({ down }) => down,
+      Keys: ({ alive }) => Leases.keys(alive),
+      Size: ({ alive }) => Leases.size(alive)
     },
     {
       onOutcome: {

@@ -1,7 +1,7 @@
 /** Tests the renewals and expiries of leases in a simulated cluster. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
-import { Cause, Effect, Fiber, Logger, Metric, Option, Random, Schema } from "effect"
+import { Cause, Effect, Fiber, Logger, Metric, Option, Random, Schema, Stream } from "effect"
 import { Leases, Outbox, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { channel } from "../../src/internal/leases/messages.ts"
@@ -138,7 +138,7 @@ it.effect("an `onOutcome` that throws blocks only its lease, and raises an alarm
       yield* send("alive.renew", poison)
       yield* Effect.sleep("3 seconds")
       assert.deepStrictEqual(yield* down, ["b"])
-      assert.strictEqual(yield* send("alive.renew", poison), "Ending")
+      assert.strictEqual(yield* send("alive.renew", poison), "Ended")
       assert.deepStrictEqual(yield* metrics, [1, 1, 1, 1, 0])
       const [alarm] = yield* alarms
       assert.include(alarm?.message, "1 of the leases in test/Fleet.alive cannot expire, because `onOutcome.alive`")
@@ -147,7 +147,39 @@ it.effect("an `onOutcome` that throws blocks only its lease, and raises an alarm
       assert.deepStrictEqual([yield* alarms, yield* metrics], [[], [0, 0, 1, 1, 0]])
     })), alone))
 
+it.effect("a watch of `size` or `keys` follows grants, revocations and expiries", () =>
+  scenario((cluster) =>
+    cluster.leader.run(Effect.gen(function*() {
+      const sizes = yield* Effect.forkChild(Stream.runCollect(Stream.take(Replicated.watch(Fleet, "Size", {}), 5)))
+      const keys = yield* Effect.forkChild(Stream.runCollect(Stream.take(Replicated.watch(Fleet, "Keys", {}), 5)))
+      yield* Effect.delay(join("b"), 500)
+      yield* Effect.delay(join("a", 2000), 500)
+      yield* Effect.delay(Fleet.use((fleet) => fleet.Evict({ key: "b" })), 500)
+      assert.deepStrictEqual(yield* Fiber.join(sizes), [0, 1, 2, 1, 0])
+      assert.deepStrictEqual(yield* Fiber.join(keys), [[], ["b"], ["a", "b"], ["a"], []])
+    })), alone))
+
+it("the refusal of a class as the state shows a field of leases", () => {
+  class State extends Schema.Class<State>("State")({ alive: Leases.schema() }) {}
+  const build = () =>
+    Replicated.Service()("test/Class", { state: State, commands: {}, queries: {} })
+      .toLayer(new State({ alive: Leases.empty }), {})
+  assert.throws(build, /not as a class.*alive: Leases\.schema\(\)/)
+})
+
 describe("a remote client", () => {
+  it.effect("learns why its renewals fail, if the members lack the field", () =>
+    TestCluster.scenario(
+      Replicated.Service()("test/Fleet", { state: Schema.Null, commands: {}, queries: {} }).toLayer(null, {}),
+      Effect.fn(function*(cluster) {
+        const held = Leases.hold(Fleet, "alive", { key: "a", token: 1, millis: 10_000 })
+        const { cause, message } = yield* Effect.flip(Effect.provide(held, cluster.client([Fleet])))
+        assert.match(message, /^the lease a was not renewed in time: .*has no query test\/Fleet\.alive\.renew/)
+        assert.propertyVal(cause, "_tag", "Busy")
+      }),
+      alone
+    ).pipe(Effect.provide(Logger.layer([]))))
+
   it.effect("renews only the keys that `allows` accepts", () => {
     const allows: Replicated.Allowed = ({ caller, kind, name, payload }) =>
       kind === "query" && name === "test/Fleet.alive.renew" && caller?.names[0] === Object(payload).key

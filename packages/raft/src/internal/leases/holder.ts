@@ -20,13 +20,16 @@ const pauses = { leastFirst: 0.1, least: 0.3, most: 0.4 }
 export const hold = Effect.fnUntraced(function*<A, E, R, Lost extends { readonly _tag: "Lost" }>(
   query: Query,
   { key, millis, token }: Grant,
-  lost: (hasEnded: boolean) => Lost,
+  lost: (hasEnded: boolean, cause?: RequestError) => Lost,
   work: Effect.Effect<A, E, R>
 ) {
+  /** The last error since the last verdict. */
+  let cause: RequestError | undefined
   // `maxAge` does not affect a renewal. It gives renewals their own requests, so that they delay no other query.
-  const attempt = Effect.catch(
-    Effect.withTracerEnabled(Effect.suspend(() => query({ key, token }, { maxAge: millis })), false),
-    (error) => error._tag === "Fatal" ? Effect.fail(error) : Effect.undefined
+  const attempt = Effect.suspend(() => query({ key, token }, { maxAge: millis })).pipe(
+    Effect.withTracerEnabled(false),
+    Effect.tap(() => Effect.sync(() => void (cause = undefined))),
+    Effect.catch((error) => error._tag === "Fatal" ? Effect.fail(error) : Effect.sync(() => void (cause = error)))
   )
   const untilAnswered = Effect.repeat(attempt, {
     until: (verdict) => verdict === "Renewed" || verdict === "Ended",
@@ -38,7 +41,7 @@ export const hold = Effect.fnUntraced(function*<A, E, R, Lost extends { readonly
   )
   let count = 0
   const pause = Effect.suspend(() => Random.nextBetween(count++ === 0 ? pauses.leastFirst : pauses.least, pauses.most))
-  const renewal = { send: () => send, lost: () => lost(false), pause }
+  const renewal = { send: () => send, lost: () => lost(false, cause), pause }
   // The age of the grant is unknown. After a slow renewal, `work` would have too little time for the next one.
   let lease = { name: key, token, millis, since: yield* Monotonic.now }
   do lease = yield* LockLease.renew(lease, renewal)

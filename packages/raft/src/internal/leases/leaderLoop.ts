@@ -13,7 +13,8 @@ import * as Monotonic from "../../shared/Monotonic.ts"
 import type { HostedLeases, LeaseNode } from "../service/definition/leaseHost.ts"
 import { type CurrentState, StateRead } from "../service/definition/localQueries.ts"
 import { Lessor, type Totals } from "./lessor.ts"
-import { batchInterval, type Renew, type Send } from "./messages.ts"
+import type { Renew, Send } from "./messages.ts"
+import { batchInterval, makePace } from "./pace.ts"
 import { maxWaiting } from "./relay.ts"
 import { type Expiry, leasesIn } from "./rows.ts"
 
@@ -57,16 +58,17 @@ export class LeaderLoop {
 
   readonly run: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { feed } = this.node
+    const pace = makePace()
     while (feed.stopped === undefined) {
       const { version } = feed
       const hasWork = yield* Effect.orElseSucceed(this.round(), () => this.term !== undefined)
       if (this.lessor?.term !== this.term) this.lessor = undefined
       this.updateAlarm()
-      yield* Effect.sleep(batchInterval)
-      if (this.received.size > 0 || this.overdue > 0) continue
       // Only an entry can bring a grant, and a new leader applies one too.
       const next = hasWork ? Effect.sleep(idleInterval - batchInterval) : feed.changed(version)
-      yield* Effect.raceFirst(this.hasReceived.await, next)
+      const pause = Effect.delay(this.overdue > 0 ? Effect.void : next, batchInterval)
+      yield* Effect.raceFirst(this.hasReceived.await, pause)
+      if (this.received.size > 0) yield* pace
     }
   })
 

@@ -26,6 +26,3 @@ export type Message = Renew | Verdicts
 export const channel = JsonChannel.make<Message>(Schema.Union([Renew, Verdicts]))
 
 export type Send = (to: string, message: Message) => void
-
-/** The least time between two batches of a member, and between two confirmations of the leader, in milliseconds. */
-export const batchInterval = 100

@@ -13,7 +13,8 @@ import type { ReadRequest } from "../driver/requests/reads.ts"
 import type { RequestError } from "../driver/requests/requestErrors.ts"
 import type { LeaseNode } from "../service/definition/leaseHost.ts"
 import type { Renewal, Verdict } from "./lessor.ts"
-import { batchInterval, type Renew, type Send, type Verdicts } from "./messages.ts"
+import type { Renew, Send, Verdicts } from "./messages.ts"
+import { batchInterval, makePace } from "./pace.ts"
 import { maxKeyLength } from "./rows.ts"
 
 /** The wait for an answer before a batch is sent to the same leader again, in milliseconds. */
@@ -54,7 +55,8 @@ const exits: Record<Verdict, Exit.Exit<Verdict>> = {
 const isWaiting = ({ answer }: ReadRequest): boolean => answer !== undefined
 
 class Relay {
-  readonly hasBatches = Latch.makeUnsafe()
+  /** Open while a batch waits for its first flush. */
+  readonly hasNew = Latch.makeUnsafe()
   private readonly node: LeaseNode
   private readonly name: string
   private readonly send: Send
@@ -89,7 +91,7 @@ class Relay {
     batch.requests.push(request)
     batch.size += size
     this.waiting++
-    this.hasBatches.openUnsafe()
+    this.hasNew.openUnsafe()
   }
 
   receive({ batch: id, exceptions }: Verdicts): void {
@@ -100,12 +102,14 @@ class Relay {
     this.finish(batch, (index) => exits[verdicts.get(index) ?? "Renewed"])
   }
 
-  flush(now: number): void {
+  /** Returns whether another flush must follow, to repeat a batch or to note the time of an answer. */
+  flush(now: number): boolean {
     const { feed: { stopped }, isCutOff, state } = this.node
     const { leader } = state()
     if (this.hasAnswer) this.answeredAt = now
     this.hasAnswer = false
     this.newest = undefined
+    this.hasNew.closeUnsafe()
     // A caller may submit again as soon as it is answered. That batch must stay open until the next flush.
     for (const batch of Array.from(this.batches.values())) {
       batch.since ??= now
@@ -118,7 +122,7 @@ class Relay {
         this.send(leader, batch.message)
       }
     }
-    if (this.batches.size === 0) this.hasBatches.closeUnsafe()
+    return this.batches.size > 0 || this.hasAnswer
   }
 
   /** Fails the renewals that wait when the node stops. */
@@ -154,10 +158,12 @@ class Relay {
 export const start = Effect.fnUntraced(function*(node: LeaseNode, name: string, send: Send) {
   const relay = new Relay(node, name, send, yield* generateClientId)
   yield* Effect.addFinalizer(() => Effect.sync(() => relay.close()))
-  const round = relay.hasBatches.await.pipe(
-    Effect.andThen(Effect.map(Monotonic.now, (now) => relay.flush(now))),
-    Effect.andThen(Effect.sleep(batchInterval))
-  )
+  const pace = makePace()
+  const round = Effect.gen(function*() {
+    const isBusy = relay.flush(yield* Monotonic.now)
+    yield* isBusy ? Effect.raceFirst(relay.hasNew.await, Effect.sleep(batchInterval)) : relay.hasNew.await
+    if (relay.hasNew.isOpen()) yield* pace
+  })
   yield* Effect.forkScoped(Effect.forever(round))
   const handle: Pick<Relay, "receive" | "submit"> = relay
   return handle

@@ -101,3 +101,9 @@ it("at most 400 leases expire in a second, and at most 400 expiries are pending"
   assert.deepStrictEqual([pass(1000).length, pass(1000).length], [400, 400])
   assert.lengthOf(pass(5000, { propose: () => {} }), 400)
 })
+
+it("frequent sweeps expire no more leases", () => {
+  const { pass } = leaderWith(2000)
+  pass(13_000)
+  assert.lengthOf(pass(1000, { step: 10 }), 400)
+})

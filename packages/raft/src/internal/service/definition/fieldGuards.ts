@@ -26,9 +26,9 @@ export const of = (id: string, state: SchemaAST.AST): Guards => {
   const refuse = (what: string, parts: ReadonlyArray<SchemaAST.AST>) => {
     if (!parts.some((part) => some(part, (each) => guardOf(each) !== undefined))) return []
     throw new TypeError(
-      `${id}: ${what}. Declare the state as a Schema.Struct, and each Leases.schema or Outbox.schema as a ` +
-        "required field of it, as in Schema.Struct({ mails: Mails }). A stored state takes a new field from the " +
-        "initial state"
+      `${id}: ${what}. Declare the state as a Schema.Struct, not as a class, and each Leases.schema or ` +
+        "Outbox.schema as a required field of it, as in Schema.Struct({ alive: Leases.schema(), mails: Mails }). " +
+        "A stored state takes a new field from the initial state"
     )
   }
   if (state._tag !== "Objects" || guardOf(state) !== undefined) {
