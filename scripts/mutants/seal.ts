@@ -45,8 +45,8 @@ export const seal: ReadonlyArray<Row> = [
   {
     name: "restored-state-is-not-frozen",
     file: "raft/slot.ts",
-    find: "this.#freezer = undefined\n    this.set(state)",
-    replace: "this.state = state",
+    find: "this.#freezer = undefined\n    this.readSets.reset()\n    this.set(state)",
+    replace: "this.readSets.reset()\n    this.state = state",
     removes: "freezes a restored state",
     test: "packages/raft/test/internal/service/seal/freezer.test.ts"
   },
