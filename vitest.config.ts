@@ -28,10 +28,11 @@ const filesOf = (name: Tier): Array<string> =>
   files.filter((file) => tierThatRuns(file, isComplete) === name && !isolatedFiles.includes(file))
 
 /**
- * Node loads these packages itself in a search, which saves a sixth of its CPU time: Vitest puts a getter in each call
- * across modules. A search thus cannot replace their exports. They embed no worker.
+ * Node loads these packages itself in the search tier, which saves a sixth of its CPU time: Vitest puts a getter in
+ * each call across modules. A search thus cannot replace their exports. They embed no worker. In a run of several
+ * tiers, projects share their workers, which would then load two copies.
  */
-const loadedByNode = { server: { deps: { external: [/\/packages\/(?:raft|stores|testing)\/src\//] } } }
+const loadedByNode = tier === "search" ? [/\/packages\/(?:raft|stores|testing)\/src\//] : []
 
 export default defineConfig({
   // Nodes in a test's own process start their workers as installed packages do, which takes a third of the time.
@@ -43,9 +44,10 @@ export default defineConfig({
   }],
   test: {
     projects: [
-      ...tiers.map((name) => ({ name, include: filesOf(name), ...name === "search" && loadedByNode })),
+      ...tiers.map((name) => ({ name, include: filesOf(name) })),
       { name: "system-isolated", include: isolatedFiles, isolate: true }
     ].map((test) => ({ extends: true, test })),
+    server: { deps: { external: loadedByNode } },
     globalSetup: ["test/fixtures/runFolder.ts"],
     setupFiles: ["test/fixtures/seedMathRandom.ts"],
     // Use processes, not threads: a test may change the working directory, or hang and have to be killed.
