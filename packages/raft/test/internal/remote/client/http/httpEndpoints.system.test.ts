@@ -26,9 +26,9 @@ const within = (limit: number, timeout = limit) => ({ connect: limit, limit, tim
 /** Deadlines that track how many requests still have one. */
 class CountedDeadlines extends Deadlines.Deadlines {
   readonly open = new Set<() => void>()
-  override after(millis: number, call: () => void): void {
+  override after(millis: number, call: () => void): number {
     this.open.add(call)
-    super.after(millis, call)
+    return super.after(millis, call)
   }
   override cancel(call: () => void): void {
     this.open.delete(call)
