@@ -52,7 +52,8 @@ it.effect("does not undo a change that an operator makes between any two of its 
         yield* nodes.start("n2")
         const { isHolding, join, release } = holdingAfter(nodes, count)
         const joining = yield* Effect.forkChild(attempt(nodes, "n2", peersOf("n1", "n2"), { join }))
-        yield* TestClock.adjust(300)
+        // One large step would pass the time before the responses have been handled.
+        yield* Effect.replicateEffect(TestClock.adjust(10), 30)
         if (!isHolding()) return true
         yield* finish(leader.raft.changeMembership({ _tag: "AddLearner", member: member("other") }))
         release()
