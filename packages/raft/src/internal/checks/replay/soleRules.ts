@@ -4,6 +4,7 @@ import type { Difference } from "./receipts/receiptFindings.ts"
 import * as Advice from "./replayAdvice.ts"
 import type { Draft } from "./replayDraft.ts"
 import { accepts } from "./replayState.ts"
+import { isTrusted } from "./saveRules.ts"
 
 /** Returns why the node must stop, if the replay has changed an acknowledged result outside the `matching` services. */
 export const refusalOf = (draft: Draft, matching: ReadonlyArray<string> = []): string | undefined => {
@@ -44,6 +45,11 @@ const trustHandlers = (draft: Draft): void => {
   if (unchecked.length === 0) return
   const message = `${Advice.unchecked(unchecked, since)}. \`effect-raft alarms clear\` clears this alarm`
   draft.alarm(unchecked.map(Advice.nameOf), message)
+}
+
+/** A replay that leaves nothing to verify gets no verdict, so the alarm of a refused version ends here. */
+export const onCaughtUp = (draft: Draft): void => {
+  if (draft.facts.isAlone && isTrusted(draft)) draft.act({ _tag: "ResolveBlockAlarm" })
 }
 
 export const onUnverifiedAlone = (draft: Draft): void => {
