@@ -56,7 +56,8 @@ describe("a reservation", () => {
         )
         yield* Effect.forkChild(Effect.exit(holder.run(transaction(Effect.andThen(read, interfere)))))
         yield* reserved.await
-        yield* holder.kill
+        // A follower can apply its reservation before the leader does.
+        yield* Effect.delay(holder.kill, 100)
         const delay = yield* millisOf(cluster.leader.run(increment))
         assert.isAbove(delay, 1000)
         assert.isBelow(delay, 3000)
