@@ -29,8 +29,8 @@ it.effect.each([{ normalizes: true }, { normalizes: false }, { normalizes: false
         const callers = Array.from({ length: 30 }, (_, index) => cluster.node(`n${index % 3 + 1}`).run(poll))
         const waiter = Effect.delay(Effect.timeout(Locks.withLock(work, "x"), "3 seconds"), "5 seconds")
         yield* Effect.all([...callers, cluster.node("n2").run(waiter)], { concurrency: "unbounded" })
-        // Without queues, a wait that is shorter than a round trip abandons many grants.
-        assert.isAbove(grants, maxWait === undefined ? 20 : 10)
+        // Without queues, the number of grants varies widely with the order of messages.
+        assert.isAbove(grants, normalizes ? 20 : 10)
       })
     )
 )
