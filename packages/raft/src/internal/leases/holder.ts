@@ -6,8 +6,8 @@ import type { Fatal } from "../../RaftError.ts"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import * as LockLease from "../coordination/lockLease.ts"
 import type { RequestError } from "../driver/requests/requestErrors.ts"
+import type { Lease } from "../service/definition/lease.ts"
 import type { Renewal, Verdict } from "./lessor.ts"
-import type { Grant } from "./rows.ts"
 
 export type Query = (payload: Renewal, options: { readonly maxAge: number }) => Effect.Effect<Verdict, RequestError>
 
@@ -19,7 +19,7 @@ const pauses = { leastFirst: 0.1, least: 0.3, most: 0.4 }
 
 export const hold = Effect.fnUntraced(function*<A, E, R, Lost extends { readonly _tag: "Lost" }>(
   query: Query,
-  { key, millis, token }: Grant,
+  { key, millis, token }: Lease,
   lost: (hasEnded: boolean, cause?: RequestError) => Lost,
   work: Effect.Effect<A, E, R>
 ) {

@@ -10,14 +10,11 @@ import type { LogPosition } from "../../engine/data/LogPosition.ts"
 import * as Table from "../../Table.ts"
 import * as IdFloor from "../capabilities/idFloor.ts"
 import type { FieldGuard, OnOutcome } from "../service/definition/fieldGuards.ts"
+import type { Lease } from "../service/definition/lease.ts"
 import { newEntries } from "../sortedMap/mapDiff.ts"
 
 const Row = Schema.Struct({ token: Schema.Int, millis: Schema.Int })
 export type Row = typeof Row.Type
-
-/** One grant: a row with its key. */
-export const Grant = Schema.Struct({ key: Schema.String, ...Row.fields })
-export type Grant = typeof Grant.Type
 
 const Rows = Table.schema(Schema.String, Row, { indexes: {} })
 export type Rows = typeof Rows.Type
@@ -33,12 +30,12 @@ export const maxKeyLength = 256
 /** In milliseconds. Each election restarts the period, so a much longer one might never end. */
 const periods = { min: 1000, max: 300_000 }
 
-export const get = ({ rows }: Stored, key: string): Grant | undefined => {
+export const get = ({ rows }: Stored, key: string): Lease | undefined => {
   const row = Option.getOrUndefined(Table.get(rows, key))
   return row && { key, token: row.token, millis: row.millis }
 }
 
-export const grant = (leases: Stored, key: string, millis: number): readonly [Stored, Grant] => {
+export const grant = (leases: Stored, key: string, millis: number): readonly [Stored, Lease] => {
   if (typeof key !== "string") throw new TypeError("the key of a lease must be a string. Use String(key)")
   if (key.length > maxKeyLength) {
     throw new RangeError(`the key of a lease has ${key.length} characters, and may have at most ${maxKeyLength}`)
@@ -54,7 +51,7 @@ export const remove = (leases: Stored, key: string): Stored =>
   Table.has(leases.rows, key) ? { ...leases, rows: Table.remove(leases.rows, key) } : leases
 
 /** The grants of `after` that `before` lacks. The cost follows the size of the change. */
-export const grantsSince = (before: Rows, after: Rows): ReadonlyArray<Grant> =>
+export const grantsSince = (before: Rows, after: Rows): ReadonlyArray<Lease> =>
   newEntries(before.root, after.root).flatMap(([old, [key, row]]) => {
     // The casts are safe: the entries are those of two tables of leases.
     const { millis, token } = row as Row
@@ -97,7 +94,7 @@ export const expiriesIn = ({ rows }: Stored, term: number, count: number): Reado
 /** The handler of an expiry. It replies with the lease that has ended, for the change stream, or else with null. */
 export const expire =
   (field: string, onOutcome: OnOutcome | undefined) =>
-  (state: State, { key, term, token }: Expiry, at: LogPosition, now: number): readonly [unknown, Grant | null] => {
+  (state: State, { key, term, token }: Expiry, at: LogPosition, now: number): readonly [unknown, Lease | null] => {
     const leases = leasesIn(state, field)
     const lease = get(leases, key)
     // A deposed leader forwards its command to its successor, which may have renewed the lease.

@@ -6,19 +6,13 @@ import * as Stream from "effect/Stream"
 import type { Fatal, NotLeader } from "../../../RaftError.ts"
 import type { Cursor, Event } from "../../commands/changes/changeBuffer.ts"
 import type { ChangeNotifier } from "../../commands/changes/changeNotifier.ts"
-
-/** See `Leases.Lease`. */
-export interface ExpiredLease {
-  readonly key: string
-  readonly token: number
-  readonly millis: number
-}
+import type { Lease } from "./lease.ts"
 
 /** An expiry of a lease in the state's `field`. */
 export interface Expired<Field = string> {
   readonly _tag: "Expired"
   readonly field: Field
-  readonly lease: ExpiredLease
+  readonly lease: Lease
   readonly at: Cursor
   readonly now: number
 }
