@@ -1,7 +1,8 @@
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Random } from "effect"
+import { Clock, Effect, Layer, Random } from "effect"
 import { Locks, type Raft } from "effect-raft"
+import * as Seeds from "../../../../test/fixtures/Seeds.ts"
 import * as WithoutNormalization from "../../../../test/fixtures/WithoutNormalization.ts"
 
 const nodeOf = (normalizes: boolean) => (options: Raft.Options) =>
@@ -15,10 +16,11 @@ it.effect.each([{ normalizes: true }, { normalizes: false }, { normalizes: false
       Effect.fnUntraced(function*(cluster) {
         yield* cluster.leader.run(Effect.sleep(1000))
         yield* cluster.network.change({ delay: [20, 30] })
-        let [holders, grants] = [0, 0]
+        let holders = 0
+        const times = [yield* Clock.currentTimeMillis]
         const work = Effect.acquireUseRelease(
           Effect.sync(() => assert.strictEqual(++holders, 1)),
-          () => Effect.map(Effect.sleep(50), () => grants++),
+          () => Effect.map(Effect.delay(Clock.currentTimeMillis, 50), (now) => times.push(now)),
           () => Effect.sync(() => holders--)
         )
         const poll = Effect.flatMap(Random.nextIntBetween(1, 200), Effect.sleep).pipe(
@@ -29,9 +31,12 @@ it.effect.each([{ normalizes: true }, { normalizes: false }, { normalizes: false
         const callers = Array.from({ length: 30 }, (_, index) => cluster.node(`n${index % 3 + 1}`).run(poll))
         const waiter = Effect.delay(Effect.timeout(Locks.withLock(work, "x"), "3 seconds"), "5 seconds")
         yield* Effect.all([...callers, cluster.node("n2").run(waiter)], { concurrency: "unbounded" })
-        // Without queues, the number of grants varies widely with the order of messages.
-        assert.isAbove(grants, normalizes ? 20 : 10)
-      })
+        times.push(yield* Clock.currentTimeMillis)
+        // A handover takes a few round trips. A retransmission or the expiry of a waiter would take over two seconds.
+        assert.isBelow(Math.max(...times.map((time, at) => time - (times[at - 1] ?? time))), 1000)
+        assert.isAbove(times.length - 2, 20)
+      }),
+      { seed: Seeds.first }
     )
 )
 

@@ -465,16 +465,21 @@ describe("a sender", () => {
     assert.strictEqual(forwarder.deadline, 70)
   })
 
-  it("delays a resend if the leader requests a sequence number that is already applied", () => {
+  it("delays a resend only if the leader requests a number that was applied before the transmission", () => {
     const { numbers, forwarder, sent, table } = ready()
     for (const byte of [1, 2]) push(forwarder, Uint8Array.of(byte), () => {})
     forwarder.flush(0, target)
     table.admit(2, { numbered: { session: 1, number: 1 }, command: Uint8Array.of(1) })
     forwarder.release()
-    const round = sent[0]?._tag === "Commands" ? sent[0].round : assert.fail("nothing was sent")
-    forwarder.onResponse("n1", 0, { _tag: "Wanted", session: 1, round, next: 1, pause: 0 })
-    forwarder.flush(0, target)
-    assert.deepStrictEqual([numbers(), forwarder.deadline], [[[1, 2]], 20])
+    const first = sent[0]?._tag === "Commands" ? sent[0].round : assert.fail("nothing was sent")
+    const resendAfter = (round: number) => {
+      forwarder.onResponse("n1", 0, { _tag: "Wanted", session: 1, round, next: 1, pause: 0 })
+      forwarder.flush(0, target)
+      return numbers()
+    }
+    // The entry of the first command has overtaken this response.
+    assert.deepStrictEqual(resendAfter(first), [[1, 2], [2, 2]])
+    assert.deepStrictEqual([resendAfter(first + 1), forwarder.deadline], [[], 20])
     forwarder.flush(20, target)
     assert.deepStrictEqual(numbers(), [[2, 2]])
   })
