@@ -1,22 +1,19 @@
 /** The payload fields that a `WatchRoute` takes from the server, and never from the URL. */
 import { readsField } from "effect-raft/integration/WatchFields"
 import type * as Replicated from "effect-raft/Replicated"
+import * as Realms from "effect-raft/shared/Realms"
 import * as Effect from "effect/Effect"
-import * as Predicate from "effect/Predicate"
 
 /** An effect for each name. Undefined or null means that the request has no value for it. */
 export type ServerFields<R> = Readonly<Record<string, Effect.Effect<Replicated.Fields[string] | null, never, R>>>
-
-/** An instance of a class, such as a `Map` or a promise, would appear to name no field. */
-const isPlainObject = (value: unknown): boolean =>
-  Predicate.isObject(value) && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null
 
 /**
  * Throws unless each entry is an effect for a field of the query's payload. Node runs a program without a type check,
  * and any other form, or a misspelt name, would leave the field to the URL.
  */
 export const check = <R>(route: string, fields: ServerFields<R>, service: object, query: string): void => {
-  if (!isPlainObject(fields) || !Object.values(fields).every(Effect.isEffect)) {
+  // An instance of a class, such as a `Map` or a promise, would appear to name no field.
+  if (!Realms.isPlainObject(fields) || !Object.values(fields).every(Effect.isEffect)) {
     throw new TypeError(
       `${route} needs one effect for each name in \`fields\`, as in { fields: { user: userOfRequest } }. ` +
         "Each effect returns its field's value, or undefined to refuse the request"
