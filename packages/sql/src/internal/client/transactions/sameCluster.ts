@@ -17,6 +17,8 @@ const history: Request = {
 /**
  * Whether a linearizable read through one client differs from two equal reads through the other that surround it. That
  * proves two clusters without their IDs, which members before 0.14.0 do not report.
+ *
+ * Delete it in the release after 0.14.0.
  */
 const haveOtherHistories = Effect.fnUntraced(function*(one: Backend, other: Backend) {
   const outcomes = yield* Effect.forEach([one, other, one, other], (backend) => backend.read(history, {}))
