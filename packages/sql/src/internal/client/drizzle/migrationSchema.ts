@@ -1,7 +1,7 @@
 /** Compares the tables, columns and indexes that a migration file creates with those of the database. */
 import * as Effect from "effect/Effect"
 import { SqlClient } from "effect/sql"
-import { unquoted } from "../../statements/parsing/scanner.ts"
+import { listAt, unquoted } from "../../statements/parsing/scanner.ts"
 import type { Tokens } from "../../statements/parsing/script.ts"
 import { statementsIn, tableStatementOf } from "./migrationScript.ts"
 
@@ -17,12 +17,7 @@ const constraints = new Set(["constraint", "primary", "unique", "check", "foreig
 /** The columns that a table's definition declares. `tokens` follow the table's name. */
 const columnsOf = (tokens: Tokens): ReadonlyArray<string> => {
   if (tokens[0]?.word !== "(") return []
-  let depth = 0
-  return tokens.flatMap(({ word }, at) => {
-    depth += Number(word === "(") - Number(word === ")")
-    const startsDefinition = at === 0 || depth === 1 && word === ","
-    return startsDefinition && !constraints.has(tokens[at + 1]?.word ?? "") ? [unquoted(tokens[at + 1])] : []
-  })
+  return listAt(tokens, 0).items.flatMap(([first]) => constraints.has(first?.word ?? "") ? [] : unquoted(first))
 }
 
 /** The column of an `ALTER TABLE`. `rest` starts with the table's name. */

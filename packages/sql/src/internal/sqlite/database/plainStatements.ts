@@ -6,7 +6,8 @@
  * The compiled program shows what a statement computes, also in defaults, constraints, indexes and foreign key actions.
  * The text shows where values come from. An unrecognized statement is not plain.
  */
-import { literal, type Token, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
+import { listAt, literal, type Token, tokensOf, unquoted } from "../../statements/parsing/scanner.ts"
+import type { Tokens } from "../../statements/parsing/script.ts"
 import type { Request, Value } from "../../statements/protocol/statement.ts"
 import type { SqliteConnection } from "../connection/sqliteConnection.ts"
 import { ownTable } from "../determinism/authorizer.ts"
@@ -57,23 +58,19 @@ const isArithmetic = ({ word }: Token, at: number, tokens: ReadonlyArray<Token>)
   return !isSignOrStar || !beforeOperand.has(tokens[at - 1]?.word ?? "")
 }
 
-/** Separates the assignments of `UPDATE` and `DO UPDATE` from the rest of a statement. */
-const splitAssignments = (tokens: ReadonlyArray<Token>) => {
-  const assignments: Array<Array<Token>> = []
-  const rest: Array<Token> = []
-  let current = rest
-  let depth = 0
-  for (const token of tokens) {
-    const { word } = token
-    depth += Number(word === "(") - Number(word === ")")
-    if (depth === 0 && (word === "set" || word === "," && current !== rest)) {
-      assignments.push(current = [])
-      continue
-    }
-    if (depth === 0 && ["where", "returning", "on"].includes(word)) current = rest
-    current.push(token)
+const afterAssignments = words("where returning on")
+
+/** Separates the assignments of `UPDATE` and `DO UPDATE` from the rest of a statement that has no subquery. */
+const splitAssignments = (tokens: Tokens): { readonly assignments: ReadonlyArray<Tokens>; readonly rest: Tokens } => {
+  const start = tokens.findIndex(({ word }) => word === "set")
+  if (start < 0) return { assignments: [], rest: tokens }
+  const found = tokens.findIndex(({ word }, at) => at > start && afterAssignments.has(word))
+  const end = found < 0 ? tokens.length : found
+  const { assignments, rest } = splitAssignments(tokens.slice(end))
+  return {
+    assignments: [...listAt(tokens.slice(0, end), start).items, ...assignments],
+    rest: [...tokens.slice(0, start), ...rest]
   }
-  return { assignments, rest }
 }
 
 interface Column {
