@@ -21,13 +21,15 @@ export const groupsOf = (commands: ReadonlyArray<CommittedCommand>): ReadonlyArr
   })
 
 /** Runs the command and rolls it back. A conflict is not plain, because the transaction may have committed. */
-const passesTrial = (executor: Executor, command: Command): boolean => {
+const passesTrial = (executor: Executor, plain: PlainStatements, command: Command): boolean => {
   const { id, ignoresForeignKeys, steps } = command
   if (id !== undefined && executor.appliedCommits()?.find(id) !== undefined) return true
   const transaction = new OpenTransaction({ steps: [], base: executor.appliedIndex.index, ignoresForeignKeys })
+  // In a command that changes the schema, each step may see another one, also after a rollback to a savepoint.
+  const isStable = !changesSchema(command)
   try {
     for (const step of steps) {
-      if (!new PlainStatements(executor.connection).has(step)) return false
+      if (!(isStable ? plain : new PlainStatements(executor.connection)).has(step)) return false
       const executed = executor.optimistic.execute(transaction, step)
       if ("rejection" in executed) return false
       if (step.resultDigest === undefined) {
@@ -46,6 +48,6 @@ export const doubtfulIn = (executor: Executor, entries: ReadonlyArray<Entry>): R
   const plain = new PlainStatements(executor.connection)
   const isPlain = (command: LogCommand) =>
     "kind" in command ||
-    (needsTrial(command) ? passesTrial(executor, command) : command.steps.every((step) => plain.has(step)))
+    (needsTrial(command) ? passesTrial(executor, plain, command) : command.steps.every((step) => plain.has(step)))
   return entries.filter(({ command }) => !isPlain(command)).map(({ index }) => index)
 }
