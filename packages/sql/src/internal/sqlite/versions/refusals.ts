@@ -25,6 +25,20 @@ export const hasForeignWrite = (record: Versions.VersionRecord, run: Commands, o
     return command !== undefined && Versions.isWrite(command)
   })
 
+/** The refusals of the first accepted and the first unaccepted entry of `doubtful`, the writes that are not plain. */
+export const judgeReplay = (
+  record: Versions.VersionRecord,
+  own: Runtime,
+  doubtful: ReadonlyArray<number>,
+  acceptReplay: number
+) => {
+  const refusals = doubtful.map((index) => Versions.foreignWrite(record, own, index))
+  return {
+    accepted: refusals.find(({ from }) => from <= acceptReplay),
+    refused: refusals.find(({ from }) => from > acceptReplay)
+  }
+}
+
 /** The refusal of a run that is the vote with which this database's result loses. */
 export const lostVoteIn = (record: Versions.VersionRecord, [first]: Commands, own: Runtime) => {
   const command = first && isAboutVersions(first.payload) ? tryDecode(first.payload) : undefined

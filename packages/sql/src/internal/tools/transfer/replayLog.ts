@@ -9,10 +9,17 @@ import * as Stream from "effect/Stream"
 import { batchOf } from "../../sqlite/database/committedBatch.ts"
 import type { Database } from "../../sqlite/database/database.ts"
 import { groupsOf } from "../../sqlite/database/plainEntries.ts"
-import { acceptedWarning, hasForeignWrite, howToAccept, lostVoteIn, runsOf } from "../../sqlite/versions/refusals.ts"
+import {
+  acceptedWarning,
+  hasForeignWrite,
+  howToAccept,
+  judgeReplay,
+  lostVoteIn,
+  runsOf
+} from "../../sqlite/versions/refusals.ts"
 import { runtime } from "../../sqlite/versions/runtime.ts"
 import { howToRun } from "../../sqlite/versions/runtimeAdvice.ts"
-import { foreignWrite, type Refusal } from "../../sqlite/versions/versionRecord.ts"
+import type { Refusal } from "../../sqlite/versions/versionRecord.ts"
 import { encodeV2, isVerify, scanEnd } from "../../statements/protocol/commandCodec.ts"
 import { largeHeapFor } from "../../workers/largeHeap.ts"
 import { commandsBetween, sqlCommandOf } from "./loggedWrites.ts"
@@ -77,8 +84,7 @@ export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, opti
   const call = yield* TaskProcess.start<Database>(role, reportEntry)
   let unrecorded = 0
   let accepted: Refusal | undefined
-  const refuseOrAccept = (index: number, refusal: Refusal) => {
-    if (index <= acceptReplay) return Effect.sync(() => void (accepted ??= refusal))
+  const refuse = (index: number, refusal: Refusal) => {
     const detail = `entry ${index} cannot be replayed: ${refusal.reason}. ${howToAccept(refusal, last)}. ` +
       `To keep the acknowledged values instead, recover with ${howToRun(refusal.needs)}`
     return Effect.fail(new SqlFileError({ reason: "Source", detail }))
@@ -87,15 +93,17 @@ export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, opti
     const record = yield* call("versions")
     if (record === undefined) unrecorded = run.findLast(hasStatements)?.position.index ?? unrecorded
     const lost = record && lostVoteIn(record, run, runtime)
-    if (lost !== undefined) yield* refuseOrAccept(run[0]?.position.index ?? 0, lost)
+    const first = run[0]?.position.index ?? 0
+    if (lost !== undefined && first > acceptReplay) return yield* refuse(first, lost)
+    accepted ??= lost
     const isForeign = record !== undefined && hasForeignWrite(record, run, runtime)
     for (const group of isForeign ? groupsOf(run) : [run]) {
       const batch = batchOf(hasVotes ? group : group.map(withoutScan))
       reportEntry(batch.indexes[0] ?? 0)
       if (isForeign) {
-        for (const index of yield* call("admit", batch)) {
-          yield* refuseOrAccept(index, foreignWrite(record, runtime, index))
-        }
+        const verdict = judgeReplay(record, runtime, yield* call("admit", batch), acceptReplay)
+        if (verdict.refused !== undefined) return yield* refuse(verdict.refused.from, verdict.refused)
+        accepted ??= verdict.accepted
       }
       const { results } = yield* call("apply", batch)
       if (results.some((result) => "unsupported" in result)) {
