@@ -155,12 +155,15 @@ export const limit = (
   // A predicate is assumed to permit some commands.
   const mayCommand = typeof allowed === "function" || hasCommands(server.services, parts, names) ||
     [...queues.values()].some((queue) => names.includes(queue))
+  const partsOf = (caller: Caller | undefined) => new Map([...parts].filter(([id]) => isPartAllowed(id, caller)))
+  // Optimization: an allowlist ignores the caller and never changes its answer, so all requests share these.
+  const listed = typeof allowed === "function"
+    ? undefined
+    : { services: servicesOf(undefined), parts: partsOf(undefined) }
   return (request, channel) => {
     if (!mayCommand && opensSession(request)) return Effect.succeed(withoutSession)
-    // Optimization: an allowlist ignores the caller, so all clients share its services.
-    const caller = typeof allowed === "function" ? channel.caller : undefined
-    const allowedParts = new Map([...parts].filter(([id]) => isPartAllowed(id, caller)))
-    return server.answer(request, { ...channel, services: servicesOf(caller), parts: allowedParts })
+    const { caller } = channel
+    return server.answer(request, { ...channel, ...listed ?? { services: servicesOf(caller), parts: partsOf(caller) } })
   }
 }
 
