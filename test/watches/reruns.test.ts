@@ -3,7 +3,7 @@ import { RaftNode } from "@effect-raft/node"
 import { TestCluster } from "@effect-raft/testing"
 import * as MetricsRoute from "@effect-raft/transport/MetricsRoute"
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Metric, Stream } from "effect"
+import { Effect, Layer, Stream } from "effect"
 import { Replicated } from "effect-raft"
 import { layer, type reads, Store, type writes } from "./Store.ts"
 
@@ -64,7 +64,7 @@ it.effect("the metrics name a query that reads a whole table", () =>
         ["20", "10", "11"]
       )
       assert.isAbove(Number(valueOf("watch_round_seconds_count")), 0)
-    })), { nodes: 1 }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())))
+    })), { nodes: 1 }))
 
 it.effect("writes that do not concern a watch do not postpone its refresh", () => {
   let runs = 0

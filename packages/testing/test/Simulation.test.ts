@@ -10,6 +10,7 @@ import * as Fiber from "effect/Fiber"
 import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
+import * as Metric from "effect/Metric"
 import * as PubSub from "effect/PubSub"
 import * as Queue from "effect/Queue"
 import * as Random from "effect/Random"
@@ -374,4 +375,10 @@ describe("a process", () => {
     }).pipe(Effect.provide(layer), Effect.provideService(Given, "n"))
     assert.deepStrictEqual(valueOf(Simulation.run(program, { seed: 1 })), ["n2", "n3"])
   })
+})
+
+it("a run does not see the metrics of an earlier run", () => {
+  const runs = Metric.counter("runs")
+  const program = Effect.andThen(Metric.update(runs, 1), Metric.value(runs))
+  assert.deepStrictEqual([1, 2].map((seed) => valueOf(Simulation.run(program, { seed })).count), [1, 1])
 })

@@ -103,11 +103,8 @@ it.effect("the status has the waiting queries, and the latency of the last 5 min
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
-/** A simulation uses the global registry, in which the killed nodes of other tests leave their series. */
-const registry = Layer.succeed(Metric.MetricRegistry, new Map())
-
 /** The sum over all nodes of each SQL counter, and of the count of each latency histogram. */
-const totals = Effect.map(Effect.provide(Metric.snapshot, registry), (all) => {
+const totals = Effect.map(Metric.snapshot, (all) => {
   const sums: Record<string, number> = {}
   for (const { attributes, id, state } of all) {
     const name = attributes?.["kind"] ?? id.replace("effect_raft_sql_", "")
@@ -117,9 +114,7 @@ const totals = Effect.map(Effect.provide(Metric.snapshot, registry), (all) => {
 })
 
 const readOnly = (options: Raft.Options) =>
-  Replicated.node([Locks.layer, Sql.service({ file: ":memory:", allows: ["read"] })], options).pipe(
-    Layer.provide(registry)
-  )
+  Replicated.node([Locks.layer, Sql.service({ file: ":memory:", allows: ["read"] })], options)
 
 it.effect("a mixed cluster counts the conflicts and retries of members and remote clients", () =>
   TestCluster.scenario(readOnly, ({ leader, network }) =>
