@@ -3,7 +3,9 @@ import { RaftNode } from "@effect-raft/node"
 import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Cause, type Context, Effect, Fiber, Layer, Random, Schedule, Stream } from "effect"
-import { Raft, Replicated } from "effect-raft"
+import { MemoryStorage, Raft, Replicated } from "effect-raft"
+import { Storage } from "effect-raft/Storage"
+import * as Backup from "../../packages/testing/src/internal/testCluster/backup.ts"
 import * as Seeds from "../fixtures/Seeds.ts"
 import { layer, readNames, Store, writeNames } from "./Store.ts"
 
@@ -75,9 +77,23 @@ const write = Effect.gen(function*() {
   return JSON.stringify(command)
 })
 
+/** Backs up `n1`. Returns a function that replaces all disks with those of a new cluster. */
+const backUp = (disks: Map<string, MemoryStorage.MemoryDisk>) => {
+  const disk = disks.get("n1") ?? assert.fail("n1 has no disk")
+  const backup = Backup.read(disk) ?? assert.fail("n1 has no snapshot")
+  const { cluster } = disk.identity ?? assert.fail("n1 has no identity")
+  return (number: number) => {
+    for (const id of ids) disks.set(id, Backup.restore(backup, cluster, number, ids, id))
+  }
+}
+
 it.effect.each(Seeds.several(6, 40, 1))("no watch is stale, with the seed %d", (seed) => {
   let isMigrated = false
-  const node = Layer.suspend(() => RaftNode.serve([layer({ time: seed % 2 === 0 ? "date" : "cluster", isMigrated })]))
+  const disks = new Map<string, MemoryStorage.MemoryDisk>()
+  const node = ({ id }: Raft.Options) =>
+    RaftNode.serve([layer({ time: seed % 2 === 0 ? "date" : "cluster", isMigrated })]).pipe(
+      Layer.provide(Layer.effect(Storage, MemoryStorage.make(disks.getOrInsertComputed(id, MemoryStorage.makeDisk))))
+    )
   return TestCluster.scenario(node, (cluster) =>
     Effect.gen(function*() {
       const remote = yield* Layer.build(cluster.client([Store]))
@@ -102,6 +118,11 @@ it.effect.each(Seeds.several(6, 40, 1))("no watch is stale, with the seed %d", (
           yield* check(event, event.includes("grant") ? 9000 : 1500)
         }
       })
+      const stop = Effect.forEach(ids, (id) => cluster.node(id).stop)
+      // A node's own watches end with it. The remote ones keep running.
+      const start = Effect.andThen(Effect.forEach(ids, cluster.start), () => Effect.forEach([...local], restart))
+      const snapshot = Effect.forEach(ids, (id) => cluster.node(id).run(Raft.Raft.use((raft) => raft.snapshot)))
+      const commit = cluster.leader.run(Raft.Raft.use((raft) => Effect.map(raft.status, ({ commit }) => commit)))
 
       yield* Effect.forEach(watchers, restart)
       yield* run(30)
@@ -114,12 +135,28 @@ it.effect.each(Seeds.several(6, 40, 1))("no watch is stale, with the seed %d", (
       assert.isAbove((yield* onFollower(Raft.Raft.use((raft) => raft.status))).snapshot, 0)
       yield* run(10)
 
-      for (const id of ids) yield* cluster.node(id).run(Raft.Raft.use((raft) => raft.snapshot))
-      for (const id of ids) yield* cluster.node(id).stop
+      yield* Effect.andThen(snapshot, stop)
       isMigrated = true
-      for (const id of ids) yield* cluster.start(id)
-      yield* Effect.forEach([...local], restart)
+      yield* start
       yield* check("a migration", 70_000)
+      yield* snapshot
+      const restore = backUp(disks)
       yield* run(10)
+
+      yield* stop
+      restore(1)
+      yield* start
+      yield* check("a restore", 30_000)
+      yield* run(5)
+
+      // The remote client returns only when the restored log has passed the last index that the client has seen.
+      const seen = yield* commit
+      yield* Effect.andThen(stop, cluster.network.partition([ids]))
+      restore(2)
+      yield* start
+      while ((yield* commit) < seen) yield* cluster.leader.run(write)
+      yield* cluster.heal
+      yield* check("a restore that reuses indexes", 30_000)
+      yield* run(5)
     }).pipe(Effect.scoped, Random.withSeed(seed)), { config, seed, startDate: "2027-01-01" })
 })
