@@ -38,17 +38,24 @@ describe("the deadline timer for client requests", () => {
       assert.strictEqual(count.reads, 0)
     }))
 
-  it.effect("checks all held results with one deadline", () =>
+  it.effect("checks all held results with one deadline, and each condition once", () =>
     Effect.gen(function*() {
       const { count, deadlines } = yield* make
       let isCancelled = false
-      const hold = Effect.forkChild(deadlines.hold(Effect.never, () => isCancelled), { startImmediately: true })
+      let checks = 0
+      const conditions = [() => ++checks < 0, () => isCancelled]
+      const hold = Effect.forkChild(deadlines.hold(Effect.never, conditions), { startImmediately: true })
       const held = yield* Effect.replicateEffect(hold, 100)
+      checks = 0
       yield* TestClock.adjust(1000)
       assert.isBelow(count.reads, 20)
+      assert.strictEqual(checks, 4)
       isCancelled = true
       yield* TestClock.adjust(250)
       assert.isTrue(held.every((fiber) => fiber.pollUnsafe() !== undefined))
+      checks = 0
+      yield* TestClock.adjust(1000)
+      assert.strictEqual(checks, 0)
     }))
 
   it.effect("fires at most 100 ms late, and on time for an isolated deadline", () =>
