@@ -26,10 +26,10 @@ const planOf = ({ flags, isQuick }: Options) => {
   const sizes = String(flags["agents"]).split(",").map(Number).sort((left, right) => left - right)
   const intervals = Number(flags["renewals"])
   if (![...sizes, intervals].every((each) => Number.isInteger(each) && each > 0)) {
-    throw new Error("--agents and --renewals take positive integers, as in --agents 20,500 --renewals 9")
+    throw new Error("--agents and --renewals take positive integers, as in --agents 20,500 --renewals 18")
   }
   return isQuick
-    ? { sizes: sizes.slice(0, 2), intervals, warmUp: 500, bursts: 2 }
+    ? { sizes: sizes.slice(0, 2), intervals: Math.min(intervals, 2), warmUp: 500, bursts: 2 }
     : { sizes, intervals, warmUp: 1500, bursts: 4 }
 }
 
@@ -152,7 +152,8 @@ export const fleet: Table = {
   title: "A fleet of agents",
   conditions,
   rounds: { full: 3, quick: 1 },
-  flags: { agents: "20,2000,10000", renewals: "2" },
+  // Nine intervals last as long as a watch's poll. A shorter time could miss the moment when all agents poll again.
+  flags: { agents: "20,2000,10000", renewals: "9" },
   contestants: [
     {
       name: ours,
