@@ -104,6 +104,14 @@ it.effect.each([{ second: undefined, within: 500 }, { second: "n2", within: 71_0
     }, Effect.scoped))
 )
 
+it.effect("a consumer that was busy while its member was replaced gets the new result of the same index", () =>
+  scenario(Effect.fnUntraced(function*(cluster) {
+    const { watch } = yield* behindProxy(cluster, (count) => count < 1 ? "n1" : "n2")
+    const versions = yield* record(watch("Version"), 2000)
+    yield* Effect.sleep(5000)
+    assert.deepStrictEqual(versions, [1, 2])
+  }, Effect.scoped)))
+
 it.effect.each(["stop", "kill"] as const)(
   "a watch continues promptly through a rolling restart (%s)",
   (how) =>
