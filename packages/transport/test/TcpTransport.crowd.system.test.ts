@@ -52,13 +52,13 @@ describe("a node", () => {
       assert.strictEqual((yield* startNodeM(options)).clientCounts?.().limit, FileLimit.maxClientsOf(options, files))
     }).pipe(quiet))
 
-  it.live("gives a client's handshake much longer than a member's", () =>
+  it.live("accepts a hello that arrives long after its handshakeTimeout", () =>
     Effect.gen(function*() {
-      const m = yield* startNodeM({ handshakeTimeout: 500, secret: Redacted.make("a secret that is long enough") })
-      const client = yield* connectedPeer(m.port, { node: "c", isClient: true, hasSecret: true })
-      const member = yield* connectedPeer(m.port, { node: "n", hasSecret: true })
-      yield* eventually("the member is disconnected", () => member.isClosed)
-      assert.isFalse(client.isClosed)
+      const m = yield* startNodeM({ handshakeTimeout: 500 })
+      const client = yield* connect(m.port)
+      yield* Effect.sleep(700)
+      client.sendHello({ node: "c", isClient: true })
+      yield* eventually("the client is greeted", () => client.wasGreeted)
     }).pipe(quiet))
 
   it.live("keeps an idle client much longer than an idle member", () =>
@@ -95,6 +95,17 @@ describe("a client", () => {
       })
       assert.match(yield* failureOf("operator-1"), /within 150 ms/)
       assert.match(yield* failureOf("client-1"), /within 1500 ms|no connection/)
+    }).pipe(quiet))
+
+  it.live("keeps a connection that was made while its process was blocked", () =>
+    Effect.gen(function*() {
+      const { address, peers } = yield* listen
+      const { dial } = yield* startNodeM({ handshakeTimeout: 300 }, { node: "c", isClient: true })
+      yield* Effect.forkChild(dial?.({ address }) ?? assert.fail(), { startImmediately: true })
+      // Node connects in the next tick.
+      yield* Effect.callback<void>((resume) => process.nextTick(() => resume(Effect.void)))
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400)
+      yield* eventually("the client sends its hello", () => peers[0]?.wasGreeted === true)
     }).pipe(quiet))
 
   it.live("closes a connection whose handshake it has given up", () =>

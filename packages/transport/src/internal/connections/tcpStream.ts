@@ -51,7 +51,11 @@ export const opener = (
       const onResponse = records.watch(member.address, socket)
       const fail = (error: Error) => resume(Effect.fail(endingOf(error)))
       socket.once("error", fail)
-      socket.setTimeout(connectTimeout, () => socket.destroy(new Error(`no connection within ${connectTimeout} ms`)))
+      const giveUp = () => {
+        if (socket.connecting) socket.destroy(new Error(`no connection within ${connectTimeout} ms`))
+      }
+      // Node runs timers before it polls, so a busy process may have a connection that it has yet to notice.
+      socket.setTimeout(connectTimeout, () => setImmediate(giveUp))
       socket.once("connect", () => socket.setTimeout(0))
       socket.once(ready, () => {
         socket.off("error", fail)
