@@ -30,9 +30,22 @@ export interface Total extends Stage {
   readonly p99: number
   /** The CPU time per call of all the subject's processes, in microseconds. */
   readonly cpuTime: number
+  /** Set if these are the first calls of a new process. */
+  readonly isCold?: true
 }
 
+/** The bursts of a published result. With fewer, one snapshot decides a ratio. */
+export const perResult = 11
+
+/** The number of first calls that are measured. V8 has then optimized little, as in a quiet application. */
+const coldCalls = 3000
+
+/** The length of a burst of first calls, in milliseconds. It bounds by how much they exceed their number. */
+const coldLength = 80
+
 export interface Plan {
+  /** A stage whose first calls are measured before any warm-up. */
+  readonly cold?: Stage | undefined
   readonly warmUps: ReadonlyArray<Stage & WarmUp.Length>
   readonly stages: ReadonlyArray<Stage>
   /** The number of bursts per stage and round, and the length of each in milliseconds. */
@@ -117,6 +130,19 @@ export const totalOf = (stage: Stage, bursts: ReadonlyArray<Burst>): Total => {
   return { ...stage, perSecond, p50: median("p50"), p99: median("p99"), cpuTime: 1000 * sum("millis") / sum("all") }
 }
 
+/** Measures the first calls of each subject, in interleaved bursts. */
+const firstCalls = async (subjects: ReadonlyArray<RunningSubject>, stage: Stage): Promise<ReadonlyArray<Total>> => {
+  const all = subjects.map((subject) => ({ subject, left: coldCalls, bursts: [] as Array<Burst> }))
+  for (let open = all; open.length > 0; open = all.filter(({ left }) => left > 0)) {
+    for (const each of open) {
+      const load = await burst(each.subject, stage, String(coldLength))
+      each.left -= load.all
+      each.bursts.push(load)
+    }
+  }
+  return all.map(({ bursts }) => ({ ...totalOf(stage, bursts), isCold: true }))
+}
+
 /**
  * Measures all subjects in interleaved bursts, and returns each subject's results by round. All rounds of a stage
  * precede the next stage, which may change the data.
@@ -127,10 +153,11 @@ export const interleave = async (
   rounds: number
 ): Promise<ReadonlyArray<ReadonlyArray<Measured>>> => {
   const run = plan.isTimedUntilIdle ? burstUntilIdle : burst
+  const cold = plan.cold === undefined ? [] : await firstCalls(subjects, plan.cold)
   for (const stage of plan.warmUps) await warmUp(run, subjects, stage)
-  const all = subjects.map((subject) => ({
+  const all = subjects.map((subject, at) => ({
     subject,
-    byRound: Array.from({ length: rounds }, (): Array<Total> => []),
+    byRound: Array.from({ length: rounds }, (_, round) => round === 0 ? cold.slice(at, at + 1) : []),
     bursts: [] as Array<Burst>
   }))
   for (const stage of plan.stages) {
@@ -173,10 +200,14 @@ export const describe = ({ bursts, isTimedUntilIdle, length, warmUps }: Plan): s
     ? `${length + length / 4} ms. The clock runs on while the subject's processes finish their work, until together `
       + "they use less than a third of a core"
     : `${length} ms, each preceded by ${length / 4} ms of unmeasured load`
-  return "All subjects are started together and measured in turn. Each result of a round comes from "
+  return "All subjects are started together and measured in turn. Each result of a round comes from the totals of "
     + `${counted(bursts, "burst")} of ${timing}. Warm-up: `
     + `${warmUpStages.join(", ")}. CPU time is per call, summed over all of a subject's processes.`
 }
+
+/** Names the callers of a result, such as `1 caller` or `1 caller's first 3,000`. */
+export const callersOf = ({ callers, isCold }: Total, noun: string): string =>
+  `${counted(callers, noun)}${isCold ? `'s first ${coldCalls.toLocaleString("en-US")}` : ""}`
 
 /** Formats a count with its noun, such as `1 caller` or `16 callers`. */
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"}`

@@ -58,6 +58,6 @@ export const describe = ({ calls, seconds, steady }: Length): string => {
       + `${maxRise}% above that of the ${steady.window} s before`
 }
 
-/** The warm-up of one caller, whose few calls per second keep V8's compiler busy for tens of seconds. */
+/** The warm-up of one caller. V8 optimizes by the number of calls, so a slower machine needs more time. */
 export const ofOneCaller = (isQuick: boolean): Length =>
-  isQuick ? { seconds: 2, steady: { window: 1, limit: 2 } } : { seconds: 30, steady: { window: 10, limit: 60 } }
+  isQuick ? { seconds: 2, steady: { window: 1, limit: 2 } } : { calls: 30_000, steady: { window: 10, limit: 60 } }

@@ -116,6 +116,32 @@ it("rounds that share their subjects alternate between them, and finish a stage 
   assert.deepStrictEqual(turns, [[[1, 5], [4, 8]], [[2, 6], [3, 7]]])
 })
 
+it("the first calls of each subject are measured before the warm-up, whatever its rate", async () => {
+  /** Each burst takes a second longer than the last. */
+  const subjectOf = (all: number) => {
+    let seconds = 0
+    const request = () => Promise.resolve(JSON.stringify({ all, operations: all, seconds: ++seconds }))
+    return { request, processes: [] }
+  }
+  const stage = { work: "write", callers: 1 }
+  const plan: Bursts.Plan = {
+    cold: stage,
+    warmUps: [{ ...stage, calls: 10_000 }],
+    stages: [],
+    bursts: 0,
+    length: 0,
+    figures: (totals) =>
+      totals.map((each) => ({ what: Bursts.callersOf(each, "client"), unit: "", value: each.perSecond }))
+  }
+
+  const results = await Bursts.interleave(plan, [subjectOf(1000), subjectOf(3000)], 1)
+
+  assert.deepStrictEqual(
+    results.flat(2),
+    [500, 3000].map((value) => ({ what: "1 client's first 3,000", unit: "", value }))
+  )
+})
+
 it("idle subjects are observed concurrently, before any of them is measured alone", async () => {
   const events: Array<string> = []
   const step = (what: string) => async () => {

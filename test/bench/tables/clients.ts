@@ -21,7 +21,7 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => {
       { work: "write", callers: clients, seconds: isQuick ? 0 : 2 }
     ],
     stages: clients === 1 ? stages : [...stages, loneRead],
-    bursts: isQuick ? 3 : 10,
+    bursts: isQuick ? 3 : Bursts.perResult,
     length: 500,
     figures: (totals) =>
       totals.flatMap(({ callers, p50, perSecond, cpuTime, work }) => {

@@ -11,7 +11,7 @@ const stages = [256, 1].flatMap((callers) => ["commands", "reads"].map((work) =>
 const plan = ({ isQuick }: Options): Bursts.Plan => ({
   warmUps: stages.map((stage) => ({ ...stage, seconds: isQuick ? 2 : 8 })),
   stages,
-  bursts: isQuick ? 4 : 8,
+  bursts: isQuick ? 4 : Bursts.perResult,
   length: 400,
   figures: (totals) =>
     totals.flatMap(({ callers, cpuTime, perSecond, work }) => {

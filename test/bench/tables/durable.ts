@@ -15,6 +15,7 @@ import * as WarmUp from "../WarmUp.ts"
 const diskProgram = join(import.meta.dirname, "../nodes/disk.ts")
 
 const plan = ({ flags, isQuick }: Options): Bursts.Plan => ({
+  cold: isQuick ? undefined : { work: "write", callers: 1 },
   warmUps: [
     { work: "write", callers: 256, seconds: isQuick ? 1 : 4 },
     { work: "write", callers: 16, seconds: isQuick ? 1 : 2 },
@@ -23,11 +24,12 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => ({
     { work: "write", callers: 256, seconds: isQuick ? 0 : 2 }
   ],
   stages: (flags["clients"] ?? "").split(",").map((callers) => ({ work: "write", callers: Number(callers) })),
-  bursts: isQuick ? 2 : 8,
+  bursts: isQuick ? 2 : Bursts.perResult,
   length: 400,
   figures: (totals) =>
-    totals.flatMap(({ callers, p50, p99, perSecond, cpuTime }) => {
-      const what = Bursts.counted(callers, "client")
+    totals.flatMap((total) => {
+      const { cpuTime, p50, p99, perSecond } = total
+      const what = Bursts.callersOf(total, "client")
       return [
         { what, unit: "writes/s", value: perSecond },
         { what, unit: "CPU µs", value: cpuTime },

@@ -2,7 +2,7 @@
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as ProcessTree from "../../fixtures/ProcessTree.ts"
-import type * as Bursts from "../Bursts.ts"
+import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
 import * as CpuTime from "../CpuTime.ts"
 import type { Load } from "../nodes/Load.ts"
@@ -23,8 +23,8 @@ const releaseSeconds = 130
 const plan = (options: Options): Bursts.Plan => ({
   warmUps: workloads.map((work) => ({ work, callers: 1, calls: warmUpCalls(options) })),
   stages: workloads.flatMap((work) => [20, 100].map((rate) => ({ work, callers: 1, rate }))),
-  bursts: options.isQuick ? 1 : 4,
-  length: options.isQuick ? 1500 : 3000,
+  bursts: options.isQuick ? 1 : Bursts.perResult,
+  length: 1500,
   figures: (totals) =>
     totals.flatMap(({ cpuTime, p50, rate, work }) => {
       const what = `${work.replace("-", " ")} at ${rate} per second`

@@ -26,7 +26,7 @@ const plan = ({ isQuick }: Options): Bursts.Plan => ({
     ...stagesOf(1).map((stage) => ({ ...stage, seconds: isQuick ? 3 : 20 }))
   ],
   stages: [...stagesOf(1), ...stagesOf(1024)],
-  bursts: isQuick ? 2 : 8,
+  bursts: isQuick ? 2 : Bursts.perResult,
   length: 400,
   figures
 })

@@ -38,7 +38,7 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => ({
     { work: `${groupedPrefix}stream`, callers: 64 },
     { work: `${groupedPrefix}backlog`, callers: 1 }
   ]),
-  bursts: isQuick ? 2 : 6,
+  bursts: isQuick ? 2 : Bursts.perResult,
   length: isQuick ? 500 : 1000,
   figures: (totals) => totals.flatMap(figuresOf)
 })

@@ -1,6 +1,6 @@
 /** How the cost of an outbox's item depends on the number of waiting items. */
 import { join } from "node:path"
-import type * as Bursts from "../Bursts.ts"
+import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
 import * as CpuTime from "../CpuTime.ts"
 import * as Program from "../Program.ts"
@@ -23,7 +23,7 @@ const stage = { work: "deliver", callers: 1 }
 const plan = ({ isQuick }: Options): Bursts.Plan => ({
   warmUps: [{ ...stage, seconds: isQuick ? 3 : 10 }],
   stages: [stage],
-  bursts: isQuick ? 3 : 10,
+  bursts: isQuick ? 3 : Bursts.perResult,
   length: 2000,
   figures: (totals) =>
     totals.flatMap(({ cpuTime, perSecond }) => [

@@ -32,7 +32,7 @@ const tableOf = (loopback: string, { remark = "", stages, warmUps }: Work, subje
   const plan = ({ isQuick }: Options): Bursts.Plan => ({
     warmUps: warmUps(isQuick),
     stages,
-    bursts: isQuick ? 2 : 4,
+    bursts: isQuick ? 2 : Bursts.perResult,
     length: 400,
     figures: (totals) =>
       totals.flatMap((total) => {
@@ -82,7 +82,7 @@ const sqlWork: Work = {
   warmUps: (isQuick) =>
     sqlWorks.flatMap((work) => [
       { work, callers: 16, seconds: isQuick ? 1 : 4 },
-      { work, callers: 1, seconds: isQuick ? 2 : 15 }
+      { work, callers: 1, ...isQuick ? { seconds: 2 } : { calls: 5000 } }
     ]),
   stages: sqlWorks.map((work) => ({ work, callers: 1 }))
 }

@@ -15,10 +15,10 @@ const plan = ({ isQuick }: Options): Bursts.Plan => ({
   warmUps: [
     { work: "request", callers: 64, calls: isQuick ? 4000 : 10_000 },
     { work: "workflow", callers: 16, calls: isQuick ? 400 : 1000 },
-    { work: "request", callers: 1, seconds: isQuick ? 3 : 20 }
+    { work: "request", callers: 1, ...isQuick ? { seconds: 3 } : { calls: 5000 } }
   ],
   stages: [{ work: "request", callers: 1 }, { work: "workflow", callers: 1 }, { work: "request", callers: 64 }],
-  bursts: isQuick ? 2 : 8,
+  bursts: isQuick ? 2 : Bursts.perResult,
   length: 800,
   figures: (totals) =>
     totals.flatMap(({ callers, p50, perSecond, cpuTime, work }) => {

@@ -66,8 +66,8 @@ const plan = ({ dataSet, isQuick }: Options): Bursts.Plan => ({
   stages: Object.keys(works).flatMap((work) =>
     (work === "json" || work === "mix" ? [16] : [16, 256]).map((callers) => ({ work, callers }))
   ),
-  bursts: 1,
-  length: isQuick ? 200 : 1000,
+  bursts: isQuick ? 1 : Bursts.perResult,
+  length: isQuick ? 200 : 300,
   isTimedUntilIdle: true,
   figures: (totals) =>
     totals.flatMap(({ callers, cpuTime, perSecond, work }) => {
@@ -100,9 +100,8 @@ export const table: Table = {
     + "own cluster, which serves all rounds. The callers run in the leader's process. An update moves both rows in "
     + "one index. A page is a linearizable read of a random range of an index. Its caller ignores it, or encodes it "
     + "to bytes with `JSON.stringify` or `json.Marshal`. Go's callers use every core and effect-raft's use one, so "
-    + "compare the CPU time of pages too. In pages during writes, every tenth call is an update. Snapshots are too "
-    + "rare on either side to affect a "
-    + `median. ${Bursts.describe(plan(options))}`,
+    + "compare the CPU time of pages too. In pages during writes, every tenth call is an update. "
+    + `${Bursts.describe(plan(options))}`,
   dataSets: ["structs", "classes"],
   rounds: { full: 3, quick: 1 },
   flags: { rows: "100000" },
