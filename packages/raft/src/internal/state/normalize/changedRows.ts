@@ -13,7 +13,6 @@ import { isObject, isPlain, type Of, type Shape, shapeOf } from "../../schema/as
 import { ValidMaps } from "../../schema/codec/lossless/validMaps.ts"
 import { isPlainValue } from "../../schema/values/plainData.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
-import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { empty, fromIterable, SortedMap, withCopies } from "../../sortedMap/sortedMap.ts"
 import { type Entries, isSmall } from "../../sortedMap/validation.ts"
 import { Table } from "../../table/table.ts"
@@ -86,7 +85,7 @@ const ofSortedMap = ({ indexes, key: keySchema }: Of<"Collection">, row: SchemaA
   return (before, after) => {
     if (!(after instanceof SortedMap) || isSmall(after)) return undefined
     if (indexes !== undefined && !(after instanceof Table)) return undefined
-    const changed = newEntries((before instanceof SortedMap ? before : empty()).root, after.root)
+    const changed = Table.changes(before instanceof SortedMap ? before : empty(), after)
     return {
       rows: changed.length,
       value: of(fromIterable(changed.map(([, entry]) => entry))),
@@ -94,6 +93,7 @@ const ofSortedMap = ({ indexes, key: keySchema }: Of<"Collection">, row: SchemaA
         const kept = of(after, restored instanceof SortedMap ? [...restored] : [])
         // Otherwise a follower would index all rows in one step, for its first read as the leader.
         if (kept instanceof Table) kept.flatIndexes()
+        Table.markStored(kept)
         if (isValid) validMaps.advance(before, kept)
         return kept
       }
