@@ -52,6 +52,13 @@ export const make = <M extends object>(map: M, onRead: OnRead): M => {
   return standIn
 }
 
+/** Returns the map from which to read any rows. */
+export const forAll = <M extends object>(self: M): M => {
+  const found = sourceOf(self)
+  found?.onRead(undefined)
+  return found?.map ?? self
+}
+
 /** Returns the map in which to look up one key. */
 export const forKey = <M extends object>(self: M, key: Key): M => {
   const found = sourceOf(self)
