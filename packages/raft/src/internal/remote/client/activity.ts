@@ -9,7 +9,8 @@ const idleMillis = 100
 
 const callsIn = (request: Request): number => {
   if ("do" in request) return request.do.length
-  return "see" in request ? 1 + (request.more?.length ?? 0) : Number("part" in request)
+  if ("part" in request) return request.calls?.filter(({ start }) => start !== undefined).length ?? 1
+  return "see" in request ? 1 + (request.more?.length ?? 0) : 0
 }
 
 export class Activity {
