@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { DateTime, Effect, HashMap, Option, Schema } from "effect"
 import * as CompiledParsers from "../../../../../src/internal/schema/codec/parsers/compiledParsers.ts"
+import * as Normalize from "../../../../../src/internal/state/normalize/normalize.ts"
 
 /** Matches the stack frame of JIT-compiled code. */
 const generated = /eval at .*SchemaJITCompiler/
@@ -81,3 +82,35 @@ describe("schema decoders and encoders", () => {
       assert.throws(() => decode(null), Schema.SchemaError)
     }))
 })
+
+it.effect("the constructor of a state's class is compiled, with the same instances and errors", () =>
+  Effect.gen(function*() {
+    const define = () => {
+      const { isCompiled, schema } = watched()
+      class Row extends Schema.Class<Row>("Row")({
+        ...schema.fields,
+        at: Schema.DateTimeUtc,
+        count: Schema.Int.pipe(Schema.withConstructorDefault(Effect.succeed(1))),
+        note: Schema.optionalKey(Schema.String)
+      }) {}
+      // Most inputs are invalid on purpose.
+      return { Row, isCompiled, construct: (input: unknown) => Object.entries(new Row(input as Row)) }
+    }
+    const [plain, stored] = [define(), define()]
+    Normalize.make(stored.Row.ast)
+    yield* compiled
+    const valid = { at: DateTime.makeUnsafe(5), text: "a" }
+    for (const change of [
+      { count: 0.5 },
+      { at: 5 },
+      { text: undefined },
+      { note: undefined },
+      { count: undefined },
+      { extra: 1, note: "b" },
+      {}
+    ]) {
+      const input = { ...change, ...valid, ...change }
+      assert.deepStrictEqual(resultOf(stored.construct, input), resultOf(plain.construct, input))
+    }
+    assert.deepStrictEqual([plain.isCompiled(), stored.isCompiled()], [false, true])
+  }))
