@@ -10,7 +10,10 @@ const envelopeBytes = 64
 
 const withoutSecrets = (services: RequestServer["services"]): RequestServer["services"] =>
   new Map(
-    Array.from(services, ([id, { described }]) => [id, { described, ...Operations.of(described, RedactedJson.encode) }])
+    Array.from(
+      services,
+      ([id, { described }]) => [id, { described, ...Operations.of(described, { encodeResult: RedactedJson.encode }) }]
+    )
   )
 
 export const make = ({ answer, services }: RequestServer, maxMessageBytes: number): CallServer => {

@@ -22,6 +22,8 @@ export interface Operation {
   /** Converts the payload of a client that has the previous version of the command. */
   readonly upgrade?: ((json: unknown) => unknown) | undefined
   readonly success: Codec
+  /** Encodes a reply for the `ok` of an outcome, which may be a `JsonText`. */
+  readonly encodeOk: Codec["encode"]
   readonly error: Codec | undefined
 }
 
@@ -48,30 +50,38 @@ const resultCodecOf = (success: Schema.Codec<unknown, unknown>): Codec => {
   return { ...codec, decode: NumericKeys.checkedDecoder(success.ast, { ...codec, decode }) }
 }
 
-type Encode = (schema: Schema.Codec<unknown, unknown>, value: unknown) => unknown
+/** What a member adds to the codecs. Clients pass neither, and so do not load their code. */
+interface Encoders {
+  /** Replaces the encoders of replies and errors. */
+  readonly encodeResult?: (schema: Schema.Codec<unknown, unknown>, value: unknown) => unknown
+  /** Derives `encodeOk` from the plain encoder of a reply. */
+  readonly cached?: (schema: Schema.Codec<unknown, unknown>, encode: Codec["encode"]) => Codec["encode"]
+}
 
-/**
- * Returns the commands and queries of a service, by tag. `encodeResult` replaces the encoders of replies and errors.
- */
-export const of = ({ commands, prefix = "", queries }: Described, encodeResult?: Encode) => {
+/** Returns the commands and queries of a service, by tag. */
+export const of = ({ commands, prefix = "", queries }: Described, { cached, encodeResult }: Encoders = {}) => {
   const forResult = (schema: Schema.Codec<unknown, unknown>, codec: Codec): Codec =>
     encodeResult === undefined ? codec : { ...codec, encode: (value) => encodeResult(schema, value) }
-  const operationOf = ({ name, operation: { error, payload, success, upgrade } }: Callable): Operation => ({
-    name: prefix + name,
-    payload: PayloadEncoder.make(payload),
-    payloadSchema: payload,
-    prune: PayloadEncoder.prunerOf(payload),
-    upgrade,
-    success: forResult(success, resultCodecOf(success)),
-    error: error === undefined ? undefined : forResult(error, PayloadEncoder.ofValue(error))
-  })
+  const operationOf = ({ name, operation: { error, payload, success, upgrade } }: Callable): Operation => {
+    const result = forResult(success, resultCodecOf(success))
+    return {
+      name: prefix + name,
+      payload: PayloadEncoder.make(payload),
+      payloadSchema: payload,
+      prune: PayloadEncoder.prunerOf(payload),
+      upgrade,
+      success: result,
+      encodeOk: cached?.(success, result.encode) ?? result.encode,
+      error: error === undefined ? undefined : forResult(error, PayloadEncoder.ofValue(error))
+    }
+  }
   const queryOf = (query: Callable): QueryOperation => {
     const operation = operationOf(query)
     const toResult = QueryErrors.toResult(query.operation)
     const encodeReply = (returned: unknown): Reply => {
       const result = toResult(returned)
       return Result.isSuccess(result)
-        ? { ok: operation.success.encode(result.success) }
+        ? { ok: operation.encodeOk(result.success) }
         : { refused: operation.error?.encode(result.failure) }
     }
     return { ...operation, encodeReply }

@@ -1,9 +1,10 @@
 /** The hash by which a client and a member compare the JSON results of a watched query. */
+import { textOf } from "../../schema/codec/text/jsonText.ts"
 import type { Reply } from "./clientMessages.ts"
 
 /** A non-cryptographic hash. Collisions between different results are very unlikely. */
 const hashOf = (result: unknown): string => {
-  const text = JSON.stringify(result) ?? ""
+  const text = textOf(result) ?? ""
   let low = 0x811c9dc5
   let high = 0x1000193
   for (let index = 0; index < text.length; index++) {

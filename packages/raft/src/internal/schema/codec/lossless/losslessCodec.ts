@@ -177,18 +177,17 @@ export const make = (schema: AnySchema, derive: Derive = Schema.toCodecJson): Co
   }
 }
 
+/** Whether the encoder of `make` accepts and writes each part of a value regardless of the other parts. */
+export const encodesByParts = (ast: SchemaAST.AST): boolean =>
+  ![mayLoseContent, hasCheckedKeys, hasCheckedKeyParts, hasNumericKeys].some((test) => test(ast))
+
 /** Like `make`, as a schema. Use it in place of `Schema.toCodecJson`. */
 export const toSchema = <A>(
   schema: Schema.Codec<A, unknown>,
   derive: Derive = Schema.toCodecJson
 ): Schema.Codec<A, unknown> => {
-  if (
-    ![mayLoseContent, mayChangeValue, hasCheckedKeys, hasCheckedKeyParts, hasJsonString, hasNumericKeys].some((test) =>
-      test(schema.ast)
-    )
-  ) {
-    return Schema.make(derive(schema).ast)
-  }
+  const { ast } = schema
+  if (encodesByParts(ast) && !mayChangeValue(ast) && !hasJsonString(ast)) return Schema.make(derive(schema).ast)
   const { decode, encode } = make(schema, derive)
   const orIssue = (convert: Convert) => (input: unknown) =>
     Effect.try({

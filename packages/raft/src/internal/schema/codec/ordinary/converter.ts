@@ -100,7 +100,8 @@ const ofArray = (ast: SchemaAST.Arrays, target: Target): Convert | undefined => 
   })
 }
 
-const alternativesOf = (ast: AST): ReadonlyArray<AST> =>
+/** Flattens nested unions. One that has a transformation, or must match exactly once, counts as one member. */
+export const alternativesOf = (ast: AST): ReadonlyArray<AST> =>
   ast._tag === "Union" && ast.encoding === undefined && ast.options?.mode !== "oneOf"
     ? ast.types.flatMap(alternativesOf)
     : [ast]

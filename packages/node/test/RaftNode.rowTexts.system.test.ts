@@ -1,0 +1,164 @@
+/** Stored rows as JSON on the production layer: over TCP, on both HTTP routes, and from the handler of an `HttpApi`. */
+import { RaftNode } from "@effect-raft/node"
+import { TcpTransport } from "@effect-raft/transport"
+import * as ClientRoute from "@effect-raft/transport/ClientRoute"
+import * as QueryResponse from "@effect-raft/transport/QueryResponse"
+import * as WatchRoute from "@effect-raft/transport/WatchRoute"
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import { assert, it, vi } from "@effect/vitest"
+import { Cause, Context, DateTime, Effect, Exit, Layer, Option, Result, Schema, Stream } from "effect"
+import { RaftError, Replicated, Table } from "effect-raft"
+import { FetchHttpClient, HttpRouter, HttpServer, HttpServerResponse } from "effect/http"
+import { HttpApi, HttpApiBuilder, HttpApiClient, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
+import { createServer } from "node:http"
+import { freePorts } from "../../../test/fixtures/freePorts.ts"
+import { secondCopy } from "../../../test/fixtures/secondCopy.ts"
+import { temporaryDirectory } from "../../../test/fixtures/temporaryDirectory.ts"
+import { hashOfReply } from "../../raft/src/internal/remote/protocol/resultHash.ts"
+
+class Post extends Schema.Class<Post>("Post")({ title: Schema.NonEmptyString, editedAt: Schema.DateTimeUtc }) {}
+class Empty extends Schema.TaggedError<Empty>()("Empty", {}, { httpApiStatus: 404 }) {}
+
+const Posts = Table.schema(Schema.Int, Post, { indexes: { byTitle: (post) => [post.title] } })
+const Page = Schema.Struct({ entries: Schema.Array(Schema.Tuple([Schema.Int, Post])), size: Schema.Int })
+
+const definition = {
+  // Bytes cannot be frozen, so a local caller receives copies of the rows.
+  state: Schema.Struct({ posts: Posts, logo: Schema.Uint8Array }),
+  commands: {
+    Put: Replicated.command({ payload: { id: Schema.Int, post: Post }, success: Schema.NullOr(Post) })
+  },
+  queries: {
+    Page: Replicated.query({ success: Page, error: Empty }),
+    Invalid: Replicated.query({ success: Schema.Tuple([Schema.NullOr(Post), Schema.Int]) })
+  }
+}
+
+class Blog extends Replicated.Service<Blog>()("test/Blog", definition) {
+  static readonly layer = Blog.toLayer(
+    { posts: Table.empty(Posts), logo: Uint8Array.of(1) },
+    {
+      Put: (state, { id, post }) => [
+        { ...state, posts: Table.set(state.posts, id, post) },
+        Option.getOrNull(Table.get(state.posts, id))
+      ],
+      Page: ({ posts }) =>
+        Table.size(posts) === 0
+          ? Result.fail(new Empty())
+          : { entries: Table.page(posts, "byTitle", { limit: 50 }).entries, size: Table.size(posts) },
+      Invalid: ({ posts }) => [Option.getOrNull(Table.get(posts, 1)), 0.5]
+    }
+  )
+}
+
+class Api extends HttpApi.make("api").add(
+  HttpApiGroup.make("blog").add(
+    HttpApiEndpoint.get("cached", "/cached", { success: Page, error: [Empty, ...RaftError.all] }),
+    HttpApiEndpoint.get("plain", "/plain", { success: Page, error: [Empty, ...RaftError.all] })
+  )
+) {}
+
+const handlers = HttpApiBuilder.group(Api, "blog", (group) =>
+  group
+    .handle("cached", () => QueryResponse.json(Blog, "Page"))
+    .handle("plain", () => Blog.use((blog) => blog.Page())))
+
+const routes = Layer.mergeAll(
+  HttpApiBuilder.layer(Api).pipe(Layer.provide(handlers)),
+  ClientRoute.layer("/raft", { allows: ["test/Blog"] }),
+  WatchRoute.layer("/watch", Blog, "Page")
+)
+
+const start = Effect.gen(function*() {
+  const members = (yield* freePorts(1)).map((port) => ({ id: "n1", address: `127.0.0.1:${port}` }))
+  const node = RaftNode.serve([Blog.layer]).pipe(
+    Layer.provide([RaftNode.layerFiles, RaftNode.layerTcp()]),
+    Layer.provide(RaftNode.layerSettings({ directory: yield* temporaryDirectory, id: "n1", members }))
+  )
+  const local = yield* Layer.build(
+    HttpRouter.serve(routes, { disableLogger: true, disableListenLog: true }).pipe(
+      Layer.provideMerge(NodeHttpServer.layer(() => createServer(), { port: 0, host: "127.0.0.1" })),
+      Layer.provideMerge(node)
+    )
+  )
+  const url = HttpServer.formatAddress(Context.get(local, HttpServer.HttpServer).address)
+  const tcp = yield* Layer.build(Layer.provide(Replicated.client([Blog], { members }), TcpTransport.layerClientConfig))
+  const http = yield* Layer.build(Replicated.clientHttp([Blog], { urls: [`${url}/raft`] }))
+  return { http, local, tcp, url }
+})
+
+const postOf = (title: string) => new Post({ title, editedAt: DateTime.makeUnsafe(1.8e12) })
+
+const get = (url: string) => Effect.promise(async () => (await fetch(url)).text())
+
+const firstEvent = (url: string) =>
+  Effect.promise(async () => {
+    let text = ""
+    for await (const chunk of (await fetch(url)).body?.pipeThrough(new TextDecoderStream()) ?? []) {
+      text += chunk
+      if (/data: .*\n\n/.test(text)) break
+    }
+    return /id: (.*)\ndata: (.*)\n\n/.exec(text)?.slice(1)
+  })
+
+/** Counts how often posts were serialized within a page or a reply, instead of being copied from the cache. */
+const spyOnPosts = Effect.acquireRelease(
+  Effect.sync(() => vi.spyOn(JSON, "stringify")),
+  (spy) => Effect.sync(() => spy.mockRestore())
+).pipe(Effect.map((spy) => () => {
+  const texts = spy.mock.results.map(({ value }) => String(value))
+  spy.mockClear()
+  return texts.filter((text) => /"(?:entries|ok)":.*"editedAt"/.test(text)).length
+}))
+
+const textOf = (response: HttpServerResponse.HttpServerResponse) =>
+  Effect.promise(() => HttpServerResponse.toWeb(response).text())
+
+it.live("every way to read a page gives the schema's JSON, from the texts of the stored rows", () =>
+  Effect.gen(function*() {
+    const { http, local, tcp, url } = yield* start
+    const api = yield* Effect.provide(HttpApiClient.make(Api, { baseUrl: url }), FetchHttpClient.layer)
+    assert.instanceOf(yield* Effect.flip(api.blog.cached()), Empty)
+    const blog = Context.get(local, Blog)
+    const encodings = yield* spyOnPosts
+    for (const [id, title] of [[1, "Bread \"é\"\n"], [2, "Cake"], [1, "Broth"]] as const) {
+      yield* blog.Put({ id, post: postOf(title) })
+      const page = yield* blog.Page()
+      const expected = yield* get(`${url}/plain`)
+      const hash = hashOfReply({ ok: JSON.parse(expected) })
+      assert.isAbove(encodings(), 0)
+      assert.strictEqual(yield* get(`${url}/cached`), expected)
+      assert.deepStrictEqual(yield* api.blog.cached(), page)
+      assert.deepStrictEqual(yield* firstEvent(`${url}/watch`), [hash, expected])
+      for (const client of [tcp, http]) assert.deepStrictEqual(yield* Context.get(client, Blog).Page(), page)
+      assert.strictEqual(encodings(), 0)
+      for (const client of [tcp, http]) {
+        const watched = yield* Effect.provideContext(Stream.runHead(Replicated.watch(Blog, "Page")), client)
+        assert.deepStrictEqual(watched, Option.some(page))
+      }
+    }
+
+    encodings()
+    assert.deepStrictEqual(yield* Context.get(tcp, Blog).Put({ id: 2, post: postOf("Pie") }), postOf("Cake"))
+    assert.strictEqual(encodings(), 0)
+    const expected = yield* get(`${url}/plain`)
+    assert.strictEqual(yield* textOf(yield* Effect.provideContext(QueryResponse.json(Blog, "Page"), tcp)), expected)
+
+    const Other = secondCopy<typeof import("effect-raft")>("raft/src/index.ts")
+    const OtherJson = secondCopy<typeof import("effect-raft/integration/QueryJson")>(
+      "raft/src/integration/QueryJson.ts"
+    )
+    const OtherBlog = Other.Replicated.Service<Blog>()("test/Blog", { ...definition, state: Schema.Null })
+    assert.strictEqual(yield* Effect.provideContext(OtherJson.run(OtherBlog, "Page"), local), expected)
+
+    const invalid = yield* Effect.exit(Effect.provideContext(QueryResponse.json(Blog, "Invalid"), local))
+    assert.match(Exit.isFailure(invalid) && Cause.hasDies(invalid.cause) ? Cause.pretty(invalid.cause) : "", /integer/)
+  }))
+
+it.live("a response calls the function that replaces a client's query", () =>
+  Effect.gen(function*() {
+    const blog = Context.get(yield* Layer.build(RaftNode.layerMemory([Blog.layer])), Blog)
+    const replaced = { ...blog, Page: () => Effect.succeed({ entries: [], size: 7 }) }
+    const response = yield* Effect.provideService(QueryResponse.json(Blog, "Page"), Blog, replaced)
+    assert.strictEqual(yield* textOf(response), "{\"entries\":[],\"size\":7}")
+  }))
