@@ -7,7 +7,9 @@ import * as WatchRoute from "@effect-raft/transport/WatchRoute"
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import { assert, it, vi } from "@effect/vitest"
 import { Cause, Context, DateTime, Effect, Exit, Layer, Option, Result, Schema, Stream } from "effect"
+import type * as Core from "effect-raft"
 import { RaftError, Replicated, Table } from "effect-raft"
+import type * as QueryJson from "effect-raft/integration/QueryJson"
 import { FetchHttpClient, HttpRouter, HttpServer, HttpServerResponse } from "effect/http"
 import { HttpApi, HttpApiBuilder, HttpApiClient, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
 import { createServer } from "node:http"
@@ -144,8 +146,8 @@ it.live("every way to read a page gives the schema's JSON, from the texts of the
     const expected = yield* get(`${url}/plain`)
     assert.strictEqual(yield* textOf(yield* Effect.provideContext(QueryResponse.json(Blog, "Page"), tcp)), expected)
 
-    const Other = secondCopy<typeof import("effect-raft")>("raft/src/index.ts")
-    const OtherJson = secondCopy<typeof import("effect-raft/integration/QueryJson")>(
+    const Other = secondCopy<typeof Core>("raft/src/index.ts")
+    const OtherJson = secondCopy<typeof QueryJson>(
       "raft/src/integration/QueryJson.ts"
     )
     const OtherBlog = Other.Replicated.Service<Blog>()("test/Blog", { ...definition, state: Schema.Null })

@@ -14,8 +14,8 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
  * function does. A result that does not match the query's `success` schema is a defect.
  *
  * A stored row is encoded once, and later responses reuse its text. The process caches up to 131,072 texts and 64 MiB.
- * A row is encoded every time if it holds bytes, a map, a set, `Redacted` or untyped JSON, or if its schema has a check
- * or a transformation of your own.
+ * A row is not cached if it is plain JSON already, which is as fast without a cache. Neither is it if it holds bytes, a
+ * map, a set, `Redacted` or untyped JSON, or if its schema has a check or a transformation of your own.
  *
  * **Example** (The handler of an endpoint with the same `success` schema as the query)
  *

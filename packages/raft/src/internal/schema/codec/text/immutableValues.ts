@@ -10,7 +10,7 @@ import type * as SchemaAST from "effect/SchemaAST"
 import { classFieldsOf } from "../../ast/schemaAst.ts"
 import { isObject } from "../../ast/shape.ts"
 import { isProtected } from "../../values/readOnly.ts"
-import { selectorOf } from "./members.ts"
+import { selectorOf } from "./schemaParts.ts"
 
 type AST = SchemaAST.AST
 

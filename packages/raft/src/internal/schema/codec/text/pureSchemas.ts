@@ -8,7 +8,7 @@ import type * as SchemaAST from "effect/SchemaAST"
 import { addsOnlyBuiltIn } from "../../ast/builtInLinks.ts"
 import { idOf, isClass, isEmptyStruct, someLinked, structOf } from "../../ast/schemaAst.ts"
 import { presentOf, presentSomeOf } from "../lossless/presentValue.ts"
-import { isScalar } from "./members.ts"
+import { checksOf, isScalar } from "./schemaParts.ts"
 
 type AST = SchemaAST.AST
 
@@ -64,11 +64,7 @@ const hasPureEncoding = (ast: AST): boolean => {
   return present !== undefined && addsOnlyBuiltIn(ast, present) && hasPureEncoding(present)
 }
 
-/** The checks that a schema runs on the result of encoding its parts. */
-export const encodingChecksOf = (ast: AST): ReadonlyArray<SchemaAST.Check<unknown>> =>
-  ("encodingChecks" in ast ? ast.encodingChecks : undefined) ?? []
-
 const isImpure = (ast: AST): boolean =>
-  !hasPureType(ast) || !hasPureEncoding(ast) || ![...ast.checks ?? [], ...encodingChecksOf(ast)].every(isBuiltInCheck)
+  !hasPureType(ast) || !hasPureEncoding(ast) || !checksOf(ast).every(isBuiltInCheck)
 
 export const isPure = (ast: AST): boolean => !someLinked(ast, isImpure)

@@ -1,22 +1,22 @@
 /**
  * Encodes a result from the cached texts of its rows. The text is what `JSON.stringify` makes of the plain encoder's.
  *
- * A row is an immutable object under a pure schema. Arrays, structs and unions are split only on the way to a row, and
- * every other part goes to the plain encoder of its own schema.
+ * A row is an immutable object under a pure schema that is slow to encode. Arrays, structs and unions are split only on
+ * the way to a row, and every other part goes to the plain encoder of its own schema.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { isClass, structOf } from "../../ast/schemaAst.ts"
+import { isClass, some, structOf } from "../../ast/schemaAst.ts"
 import { isObject, shapeOf } from "../../ast/shape.ts"
 import * as LosslessCodec from "../lossless/losslessCodec.ts"
-import * as OrdinaryJson from "../ordinary/ordinaryJson.ts"
 import * as CompiledParsers from "../parsers/compiledParsers.ts"
 import * as PayloadEncoder from "../payloads/payloadEncoder.ts"
 import * as ImmutableValues from "./immutableValues.ts"
 import { JsonText } from "./jsonText.ts"
-import { isScalar, selectorOf } from "./members.ts"
-import { encodingChecksOf, isPure } from "./pureSchemas.ts"
+import * as OrdinaryRows from "./ordinaryRows.ts"
+import { isPure } from "./pureSchemas.ts"
 import { limits, RowTexts } from "./rowTexts.ts"
+import { hasOrdinaryNames, hasOwnChecks, isScalar, selectorOf } from "./schemaParts.ts"
 
 type AST = SchemaAST.AST
 type Encode = (value: unknown) => unknown
@@ -68,21 +68,15 @@ const ofArray = (ast: SchemaAST.Arrays): Write | undefined => {
 /** The number of an array's repeated elements that are searched for a row. */
 const sampled = 4
 
-/** JSON lists integer keys first, and the names of `Object.prototype` and `toJSON` have rules of their own. */
-const isOrdinaryName = (name: PropertyKey): boolean =>
-  typeof name === "string" && !/^\d+$/.test(name) && !(name in Object.prototype) && name !== "toJSON"
-
 const ofStruct = (ast: SchemaAST.Objects): Write | undefined => {
-  const { indexSignatures, propertySignatures } = ast
-  const fields = propertySignatures.map((signature) => ({
+  const fields = ast.propertySignatures.map((signature) => ({
     name: String(signature.name),
     prefix: `${JSON.stringify(String(signature.name))}:`,
     write: writerOf(signature.type),
     // Only the struct around a field can omit its key.
     encode: encoderOf(new SchemaAST.Objects([signature], []))
   }))
-  const isSplit = indexSignatures.length === 0 && propertySignatures.every(({ name }) => isOrdinaryName(name))
-  if (!isSplit || fields.every(({ write }) => write === undefined)) return undefined
+  if (!hasOrdinaryNames(ast) || fields.every(({ write }) => write === undefined)) return undefined
   return (value) => {
     if (Array.isArray(value)) return undefined
     const rows = fields.map(({ name, write }) => write && attempt(write, Reflect.get(value, name)))
@@ -111,7 +105,7 @@ const isSimpleMember = (ast: AST): boolean =>
 
 /** Writes a value part by part. A check or a transformation needs the whole value. */
 const partsWriterOf = (ast: AST): Write | undefined => {
-  if (ast.checks !== undefined || encodingChecksOf(ast).length > 0) return undefined
+  if (hasOwnChecks(ast)) return undefined
   const struct = structOf(ast)
   if (struct !== undefined) return ofClass(ast, struct)
   if (ast.encoding !== undefined) return undefined
@@ -132,12 +126,21 @@ const partsWriterOf = (ast: AST): Write | undefined => {
   }
 }
 
+/** Effect compiles the encoder of plain data, and the runtime then serializes it faster than the cache finds it. */
+const isSlow = (ast: AST): boolean => some(ast, (each) => each._tag === "Declaration" || each.encoding !== undefined)
+
+const missWriterOf = (ast: AST): (row: object) => string => {
+  const convert = OrdinaryRows.make(ast)
+  const encode = encoderOf(ast)
+  return (row) => JSON.stringify(convert?.(row) ?? encode(row))
+}
+
 /** Writes a row from the cache, and any other value with `byParts`. */
 const rowWriterOf = (ast: AST, byParts: Write | undefined): Write | undefined => {
-  if (!isPure(ast)) return byParts
+  if (!isSlow(ast) || !isPure(ast)) return byParts
   const cache = rowTexts.makeCache()
   const isImmutable = ImmutableValues.guardOf(ast)
-  let encode: Encode | undefined
+  let writeMiss: ReturnType<typeof missWriterOf> | undefined
   /** Whether the last value was too long for the cache, as a whole state may be. Its parts may still fit. */
   let wasLong = false
   return (value) => {
@@ -148,8 +151,7 @@ const rowWriterOf = (ast: AST, byParts: Write | undefined): Write | undefined =>
       wasLong &&= split !== undefined && split.length > limits.length
       return split
     }
-    encode ??= OrdinaryJson.checkingEncoder(ast, encoderOf(ast))
-    const text = JSON.stringify(encode(value))
+    const text = (writeMiss ??= missWriterOf(ast))(value)
     wasLong = !cache.add(value, text) && byParts !== undefined
     return text
   }

@@ -36,12 +36,12 @@ const encodersOf = (schema: Schema.Top) => {
   return { cached, check }
 }
 
-/** The number of times that `run` has serialized an object with this field. */
-const encodingsOf = (field: string, run: () => unknown): number => {
-  const spy = vi.spyOn(JSON, "stringify")
+/** The number of texts that `run` has added to the cache. */
+const missesOf = (run: () => unknown): number => {
+  const spy = vi.spyOn(WeakMap.prototype, "set")
   try {
     run()
-    return spy.mock.calls.filter(([json]) => field in Object(json)).length
+    return spy.mock.calls.filter(([, text]) => typeof text === "string" && text.startsWith("{")).length
   } finally {
     spy.mockRestore()
   }
@@ -70,6 +70,7 @@ describe("generated schemas and results", () => {
     oneOf(Schema.String, "", "a\"\n", "\ud800é", "NaN"),
     oneOf(Schema.NonEmptyString, "a", "b"),
     oneOf(Schema.Int, 0, 7, -0),
+    oneOf(Schema.NullOr(Schema.Number.check(Schema.isInt32())), 1, 2, 3, 4, null, 2 ** 31),
     oneOf(Schema.Number, 1.5, 1e21, Number.NaN, -Infinity),
     oneOf(Schema.Literals(["a", 1, true]), "a", 1, true),
     oneOf(Schema.DateTimeUtc, at, DateTime.makeUnsafe(-5), DateTime.makeUnsafe(8e15)),
@@ -170,7 +171,7 @@ describe("generated schemas and results", () => {
       const { check } = encodersOf(schema)
       for (let sample = 0; sample < 10; sample++) withRows += Number(check(sealParts(make()), `schema ${count}`))
     }
-    assert.isAbove(withRows, 100)
+    assert.isAbove(withRows, 60)
   })
 })
 
@@ -182,7 +183,10 @@ describe("a stored row", () => {
   interface Tree {
     readonly field: ReadonlyArray<Tree>
   }
-  const Tree: Schema.Codec<Tree> = Schema.Struct({ field: Schema.Array(Schema.suspend(() => Tree)) })
+  const Tree: Schema.Codec<Tree> = Schema.Struct({
+    field: Schema.Array(Schema.suspend(() => Tree)),
+    at: Schema.optionalKey(Schema.Date)
+  })
 
   it.each<readonly [string, Schema.Top, unknown]>([
     ["a checked scalar", Schema.Int.check(Schema.isInt32()), 1],
@@ -198,24 +202,46 @@ describe("a stored row", () => {
     ["a tagged union", Schema.Union([Schema.TaggedStruct("A", {}), Schema.TaggedStruct("B", {})]), { _tag: "B" }],
     ["a recursive type", Schema.Array(Tree), [{ field: [{ field: [] }] }]]
   ])("with %s is encoded once, also for another result", (_, field, value) => {
-    const Row = Schema.Struct({ field })
-    const row = sealed({ field: value })
+    const Row = Schema.Struct({ field, at: Schema.DateTimeUtc })
+    const row = sealed({ field: value, at })
     const [pages, lists] = [encodersOf(pageOf(Row)), encodersOf(Schema.Array(Schema.NullOr(Row)))]
-    assert.strictEqual(encodingsOf("field", () => [pages.cached(page(row)), pages.cached(page(row))]), 1)
-    assert.strictEqual(encodingsOf("field", () => lists.cached([null, row])), 0)
+    assert.strictEqual(missesOf(() => [pages.cached(page(row)), pages.cached(page(row))]), 1)
+    assert.strictEqual(missesOf(() => lists.cached([null, row])), 0)
     assert.isTrue(pages.check(page(row)) && lists.check([null, row]))
+  })
+
+  it("is left to the plain encoder if it is plain JSON", () => {
+    assert.isFalse(encodersOf(pageOf(Schema.Struct({ id: Schema.Int }))).check(page(sealed({ id: 1 }))))
+  })
+
+  it("has the text of each date, also of days that are 1,024 days apart", () => {
+    const { check } = encodersOf(Schema.Struct({ dates: Schema.Array(Schema.Date) }))
+    const steps = [1024 * 86_400_000, 126_701_150_399]
+    const dates = steps.flatMap((step) => Array.from({ length: 2000 }, (_, at) => new Date(1 + at * step)))
+    assert.isTrue(check(sealed({ dates: [...dates, new Date(Date.UTC(10_000) - 1)] })))
+  })
+
+  it("is rejected if it is not an instance of its class", () => {
+    const { check } = encodersOf(Post)
+    assert.deepStrictEqual([postOf(1), { id: 1, at }, postOf(2)].map((row) => check(sealed(row))), [true, false, true])
   })
 
   it("has a text for each schema", () => {
     const row = sealed(postOf(1))
-    const schemas = [Post, Schema.Struct({ id: Schema.Int }), Schema.Struct({ id: Schema.NumberFromString })]
+    const schemas = [Post, Schema.Struct({ at: Schema.DateTimeUtc }), Schema.Struct({ id: Schema.NumberFromString })]
     for (const schema of schemas) assert.isTrue(encodersOf(Schema.Array(schema)).check([row]))
-    assert.isFalse(encodersOf(Schema.Struct({ id: Schema.Int.check(Schema.isGreaterThan(1)) })).check(row))
+    assert.isFalse(
+      encodersOf(Schema.Struct({ ...Post.fields, id: Schema.Int.check(Schema.isGreaterThan(1)) })).check(row)
+    )
   })
 
   it("fails the checks of a class, and those of an encoded side", () => {
     assert.isFalse(encodersOf(Schema.Array(Post)).check([sealed(postOf(0.5))]))
     assert.isFalse(encodersOf(Schema.Struct({ id: Schema.Int, at: Schema.DateTimeUtc })).check(sealed({ id: 0.5, at })))
+    for (const id of [Schema.NullOr(Schema.Int), Schema.Number.check(Schema.isInt32())]) {
+      assert.isFalse(encodersOf(Schema.Struct({ id, at: Schema.DateTimeUtc })).check(sealed({ id: 0.5, at })))
+    }
+    assert.isFalse(encodersOf(Schema.Struct(Post.fields).check(Schema.isMaxProperties(1))).check(sealed({ id: 1, at })))
     const field = Schema.optionalKey(Schema.NonEmptyString).pipe(
       Schema.decodeTo(Schema.String, {
         decode: SchemaGetter.withDefault(Effect.succeed("a")),
@@ -229,10 +255,11 @@ describe("a stored row", () => {
     const { cached, check } = encodersOf(Schema.Struct({ posts: Schema.Array(Post) }))
     const posts = Array.from({ length: limits.length / 16 }, (_, id) => postOf(id))
     assert.isTrue(check(sealed({ posts })))
-    assert.strictEqual(encodingsOf("id", () => cached(sealed({ posts: [...posts, postOf(-1)] }))), 1)
+    assert.strictEqual(missesOf(() => cached(sealed({ posts: [...posts, postOf(-1)] }))), 1)
     const small = sealed({ posts: [postOf(1)] })
     check(small)
-    assert.strictEqual(encodingsOf("posts", () => cached(small)), 0)
+    assert.strictEqual(missesOf(() => cached(sealed({ posts: [postOf(2)] }))), 1)
+    assert.strictEqual(missesOf(() => cached(sealed({ posts: small.posts }))), 1)
   })
 
   it("is collected once it is replaced", async () => {
@@ -345,7 +372,9 @@ describe("a frozen object is encoded anew", () => {
   it.each(Object.entries(cases))("%s", (_, make) => {
     const [field, row, change] = make()
     // The stored row makes the encoder split the result.
-    const { cached, check } = encodersOf(Schema.Tuple([Post, Schema.Struct({ field })]))
+    const { cached, check } = encodersOf(
+      Schema.Tuple([Post, Schema.Struct({ field, at: Schema.optionalKey(Schema.Date) })])
+    )
     const result = [sealed(postOf(1)), row]
     assert.isTrue(check(result))
     const before = outcomeOf(cached, result)
@@ -356,7 +385,7 @@ describe("a frozen object is encoded anew", () => {
 })
 
 it("a union is not split if it has a check, or if a row would be decoded as another member", () => {
-  const Row = Schema.Struct({ id: Schema.Int })
+  const Row = Schema.Struct({ id: Schema.Int, at: Schema.optionalKey(Schema.Date) })
   const Checked = Schema.NullOr(Row).check(Schema.makeFilter(() => false))
   const Id = Row.pipe(Schema.decodeTo(Schema.Int, {
     decode: SchemaGetter.transform(({ id }) => id),

@@ -1,4 +1,4 @@
-/** Finds the member of a union that encodes an object, where no other member can. */
+/** Tells when the parts of a struct or a union can be encoded apart from it. */
 import type * as SchemaAST from "effect/SchemaAST"
 import { structOf, tagOf } from "../../ast/schemaAst.ts"
 import { alternativesOf } from "../ordinary/converter.ts"
@@ -11,6 +11,24 @@ const scalars: ReadonlySet<AST["_tag"]> = new Set(
 
 /** Whether a schema accepts only primitives. */
 export const isScalar = (ast: AST): boolean => scalars.has(ast._tag)
+
+/** Includes the checks that a schema runs on the result of encoding its parts. */
+export const checksOf = (ast: AST): ReadonlyArray<SchemaAST.Check<unknown>> => [
+  ...ast.checks ?? [],
+  ...("encodingChecks" in ast ? ast.encodingChecks : undefined) ?? []
+]
+
+export const hasOwnChecks = (ast: AST): boolean => checksOf(ast).length > 0
+
+/**
+ * Whether the JSON of a struct is its declared fields, in their order. JSON lists integer keys first, and `toJSON` and
+ * the names of `Object.prototype` have rules of their own.
+ */
+export const hasOrdinaryNames = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): boolean =>
+  indexSignatures.length === 0 &&
+  propertySignatures.every(({ name }) =>
+    typeof name === "string" && !/^\d+$/.test(name) && !(name in Object.prototype) && name !== "toJSON"
+  )
 
 /**
  * Returns a function that selects the `partOf` an object's member. Returns undefined if several members may accept the
