@@ -12,7 +12,7 @@ import { startMember } from "../../../singleMember.ts"
  * Runs one transaction with its own reservation, through a proxy that edits the heads of requests. Returns the
  * requests after its statement, and the reservation commands in the log.
  */
-const run = Effect.fnUntraced(function*(statement: string, edit = (head: RequestHead) => head) {
+const run = Effect.fnUntraced(function*(statement: string, edit?: (head: RequestHead) => RequestHead) {
   const member = yield* startMember({ reservationLease: "10 minutes" }, { requestTimeout: 30_000 })
   yield* member`CREATE TABLE t (n)`
   const url = yield* serve(member)
@@ -24,7 +24,7 @@ const run = Effect.fnUntraced(function*(statement: string, edit = (head: Request
     const starving = "contention" in head && head.contention !== undefined
       ? { ...head, contention: { ...head.contention, conflicts: 3, takesTurns: false } }
       : head
-    return forward(url, requestCodec.encode(edit(starving), items))
+    return forward(url, requestCodec.encode(edit?.(starving) ?? starving, items))
   })
   const applied = yield* Effect.acquireDisposable(Effect.sync(() => vi.spyOn(ReservationQueue.prototype, "apply")))
   // A closing client waits for its releases.
