@@ -13,7 +13,7 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
  * Runs a query, and responds with its result as JSON. It takes the arguments of the query's function, and fails as that
  * function does. A result that does not match the query's `success` schema is a defect.
  *
- * A stored row is encoded once, and later responses reuse its text. The process caches up to 131,072 texts and 64 MiB.
+ * A stored row is encoded once, and later responses reuse its text. The process caches up to 131,072 rows and 64 MiB.
  * A row is not cached if it is plain JSON already, which is as fast without a cache. Neither is it if it holds bytes, a
  * map, a set, `Redacted` or untyped JSON, or if its schema has a check or a transformation of your own.
  *

@@ -1,5 +1,5 @@
 /**
- * Encodes a result from the cached texts of its rows. The text is what `JSON.stringify` makes of the plain encoder's.
+ * Encodes a result from the cached strings of its rows. The text is what `JSON.stringify` makes of the plain encoder's.
  *
  * A row is an immutable object under a pure schema that is slow to encode. Arrays, structs and unions are split only on
  * the way to a row, and every other part goes to the plain encoder of its own schema.
@@ -157,7 +157,7 @@ const rowWriterOf = (ast: AST, byParts: Write | undefined): Write | undefined =>
   }
 }
 
-/** Results with the same row schema share its texts. */
+/** Results with the same row schema share its strings. */
 const writers = new WeakMap<AST, Write | undefined>()
 
 const writerOf = (ast: AST): Write | undefined => {

@@ -1,14 +1,14 @@
 /**
  * Caches the JSON text of rows. Rows are held weakly, so a replaced row and its text are collected together.
  *
- * All schemas share one budget, and lose their texts together when it is spent. A collected text is not refunded,
+ * All schemas share one budget, and lose their strings together when it is spent. A collected text is not refunded,
  * because a `WeakMap` does not report it.
  */
 
 export interface Limits {
-  /** The number of texts. A large `WeakMap` blocks the node whenever it grows. */
+  /** The number of strings. A large `WeakMap` blocks the node whenever it grows. */
   readonly rows: number
-  /** The size of all texts, at two bytes for each character. */
+  /** The size of all strings, at two bytes for each character. */
   readonly bytes: number
   /** The length of one text, in characters. */
   readonly length: number
@@ -16,7 +16,7 @@ export interface Limits {
 
 export const limits: Limits = { rows: 131_072, bytes: 64 * 1024 * 1024, length: 16_384 }
 
-/** The texts of rows under one schema. */
+/** The strings of rows under one schema. */
 export interface Cache {
   readonly get: (row: object) => string | undefined
   /** Returns false if the text is too long to be cached. */
@@ -25,7 +25,7 @@ export interface Cache {
 
 export class RowTexts {
   readonly #limits: Limits
-  /** The caches that have texts. */
+  /** The caches that have strings. */
   readonly #filled = new Set<{ texts: WeakMap<object, string> }>()
   #rows = 0
   #bytes = 0

@@ -36,7 +36,7 @@ const encodersOf = (schema: Schema.Top) => {
   return { cached, check }
 }
 
-/** The number of texts that `run` has added to the cache. */
+/** The number of strings that `run` has added to the cache. */
 const missesOf = (run: () => unknown): number => {
   const spy = vi.spyOn(WeakMap.prototype, "set")
   try {
