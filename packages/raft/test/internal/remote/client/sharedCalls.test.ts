@@ -39,7 +39,7 @@ it.effect("queries share requests too", () =>
     assert.isBelow(wire.requests.length, 10)
   })))
 
-it.effect("a lone caller's request is sent at once", () =>
+it.effect("a lone caller's request is sent immediately", () =>
   seeded(Effect.gen(function*() {
     const { request, wire } = yield* start(echo)
     yield* Effect.forkChild(request("a"), { startImmediately: true })
