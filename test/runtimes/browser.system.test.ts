@@ -51,6 +51,7 @@ it.live("a browser client's entry chunk contains no node code", () =>
     assert.include(modules, "internal/hosting/clientLayers.ts")
     assert.notInclude(modules, "internal/lifecycle/startNode.ts")
     assert.notInclude(modules, "engine/Step.ts")
+    assert.notInclude(modules, "internal/schema/codec/text/resultText.ts")
   }))
 
 it.live("a bundled application can run a node", () =>

@@ -51,7 +51,7 @@ const resultCodecOf = (success: Schema.Codec<unknown, unknown>): Codec => {
 }
 
 /** What a member adds to the codecs. Clients pass neither, and so do not load their code. */
-interface Encoders {
+export interface Encoders {
   /** Replaces the encoders of replies and errors. */
   readonly encodeResult?: (schema: Schema.Codec<unknown, unknown>, value: unknown) => unknown
   /** Derives `encodeOk` from the plain encoder of a reply. */

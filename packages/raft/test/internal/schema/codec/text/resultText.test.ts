@@ -387,13 +387,30 @@ describe("a frozen object is encoded anew", () => {
 it("a union is not split if it has a check, or if a row would be decoded as another member", () => {
   const Row = Schema.Struct({ id: Schema.Int, at: Schema.optionalKey(Schema.Date) })
   const Checked = Schema.NullOr(Row).check(Schema.makeFilter(() => false))
+  const [A, B] = [Schema.TaggedStruct("A", Post.fields), Schema.TaggedStruct("B", Post.fields)]
+  const Nested = Schema.Union([A, Schema.NullOr(B).check(Schema.makeFilter(() => false))])
+  assert.isFalse(encodersOf(Nested).check(sealed({ _tag: "B", id: 1, at })))
   const Id = Row.pipe(Schema.decodeTo(Schema.Int, {
     decode: SchemaGetter.transform(({ id }) => id),
     encode: SchemaGetter.transform((id) => ({ id }))
   }))
-  for (const union of [Schema.UndefinedOr(Checked), Schema.Union([Id, Row])]) {
+  for (const union of [Checked, Schema.Union([Id, Row])]) {
     assert.isFalse(encodersOf(union).check(sealed({ id: 1 })))
   }
+})
+
+it("a result is not split if it has a check, is no instance of its class, or has further keys", () => {
+  class Page extends Schema.Class<Page>("Page")({ post: Post }) {}
+  const post = sealed(postOf(1))
+  assert.isTrue(encodersOf(Page).check(new Page({ post })))
+  assert.isFalse(encodersOf(Page).check({ post }))
+  assert.isFalse(encodersOf(Schema.Array(Post).check(Schema.isMaxLength(1))).check([post, post]))
+  assert.isFalse(
+    encodersOf(Schema.StructWithRest(Schema.Struct({ post: Post }), [Schema.Record(Schema.String, Post)])).check({
+      post,
+      1: post
+    })
+  )
 })
 
 it("a result whose union members depend on its other parts is encoded whole", () => {
