@@ -44,7 +44,19 @@ const All = Table.schema(Schema.String, Order, {
   unique: ["byEmail"]
 })
 
-const Entries = Schema.Array(Schema.Tuple([Schema.String, Order]))
+const pageOf = (row: typeof Order) =>
+  Replicated.query({
+    payload: { tenant: Schema.String, created: Time },
+    success: Schema.Array(Schema.Tuple([Schema.String, row]))
+  })
+
+/** Another view of `Orders`. It has its own copy of the row schema, and so shares no cached text with the others. */
+export const viewOfPages = (copy: number) =>
+  Replicated.Service<Orders>()("bench/Orders", {
+    state: Schema.Null,
+    commands: {},
+    queries: { Page: pageOf(Order.annotate({ title: `Copy ${copy}` })) }
+  })
 
 /** Keys are scattered, as random IDs are. */
 export const keyOf = (n: number) => `order-${(Math.imul(n, 2654435761) >>> 0).toString(16)}`
@@ -71,7 +83,7 @@ export class Orders extends Replicated.Service<Orders>()("bench/Orders", {
   },
   queries: {
     Size: Replicated.query({ success: Schema.Int }),
-    Page: Replicated.query({ payload: { tenant: Schema.String, created: Time }, success: Entries })
+    Page: pageOf(Order)
   }
 }) {
   static readonly layer = Orders.toLayer(

@@ -8,7 +8,7 @@ import { Effect, Schedule } from "effect"
 import { Raft } from "effect-raft"
 import * as BurstRunner from "./BurstRunner.ts"
 import * as Member from "./member.ts"
-import { entryOf, keyOf, Orders, pageSize, tenants, timeOf, times } from "./Orders.ts"
+import { entryOf, keyOf, Orders, pageSize, tenants, timeOf, times, viewOfPages } from "./Orders.ts"
 
 const [nodeArgs, [rowCount]] = Member.parseArguments()
 const rows = Number(rowCount)
@@ -18,6 +18,43 @@ const fillSize = 250
 const mixPeriod = 10
 
 const below = (limit: number) => Math.floor(Math.random() * limit)
+
+/** A release without `QueryResponse` has only `JSON.stringify`, which is faster than its schema's encoder. */
+const QueryResponse = await import("@effect-raft/transport/QueryResponse").catch(() => undefined)
+
+/** The cache of strings holds this many rows. */
+const cachedRows = 131_072
+/** The rows of the pages that hit the cache. */
+const hotRows = Math.min(rows, 100_000)
+
+const randomPage = (among: number) => ({
+  tenant: `tenant-${below(tenants)}`,
+  created: timeOf(below(among - tenants * pageSize))
+})
+
+type Page = Effect.Effect<unknown, unknown, Orders>
+
+const toBytes = (entries: unknown) => Buffer.from(JSON.stringify(entries))
+
+const respond = (view: ReturnType<typeof viewOfPages>, payload: ReturnType<typeof randomPage>): Page =>
+  QueryResponse === undefined
+    ? Effect.map(Orders.use((orders) => orders.Page(payload)), toBytes)
+    : Effect.map(QueryResponse.json(view, "Page", payload), ({ body }) => Buffer.from(Reflect.get(body, "text")))
+
+/** Pages that do not overlap, in a scattered order. A cycle through all views has more rows than the cache holds. */
+const coldPages = function*() {
+  const views = Array.from({ length: Math.ceil(2 * cachedRows / rows) }, (_, copy) => viewOfPages(copy + 1))
+  const pages = tenants * Math.floor(rows / (tenants * pageSize))
+  while (true) {
+    for (const view of views) {
+      for (let step = 0; step < pages; step++) {
+        const at = step * 1_000_003 % pages
+        const created = timeOf(Math.floor(at / tenants) * tenants * pageSize)
+        yield respond(view, { tenant: `tenant-${at % tenants}`, created })
+      }
+    }
+  }
+}()
 
 const liveHeap = Effect.sync(() => {
   gc?.()
@@ -40,16 +77,20 @@ const program = Effect.gen(function*() {
   const update = Effect.suspend(() =>
     orders.Transfer({ from: keyOf(below(rows)), to: keyOf(below(rows)), until: timeOf(below(times)) })
   )
-  const page = Effect.suspend(() =>
-    orders.Page({ tenant: `tenant-${below(tenants)}`, created: timeOf(below(rows - tenants * pageSize)) })
-  ).pipe(Effect.filterOrFail(({ length }) => length === pageSize))
+  const page = Effect.suspend(() => orders.Page(randomPage(rows))).pipe(
+    Effect.filterOrFail(({ length }) => length === pageSize)
+  )
+  const hotView = viewOfPages(0)
+  const withOrders = Effect.provideService(Orders, orders)
   let mixed = 0
   yield* BurstRunner.signalReady
   yield* BurstRunner.serve<unknown, never>({
     insert: Effect.suspend(() => insert(1)),
     update,
     page,
-    json: Effect.map(page, (entries) => Buffer.from(JSON.stringify(entries))),
+    json: Effect.map(page, toBytes),
+    hit: withOrders(Effect.suspend(() => respond(hotView, randomPage(hotRows)))),
+    miss: withOrders(Effect.suspend(() => coldPages.next().value)),
     mix: Effect.suspend((): Effect.Effect<unknown, unknown> => ++mixed % mixPeriod === 0 ? update : page)
   }, (what) => what === "heap" ? liveHeap : orders.Size())
 })

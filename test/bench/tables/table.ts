@@ -56,15 +56,17 @@ const works = {
   update: "updates of two rows",
   page: "pages of 50 rows",
   json: "pages encoded as JSON",
+  hit: "pages as JSON responses, cache hits",
+  miss: "pages as JSON responses, cache misses",
   mix: "pages during writes",
   insert: "inserts"
 }
 
 const plan = ({ dataSet, isQuick }: Options): Bursts.Plan => ({
-  warmUps: Object.entries({ update: 3, page: 1, json: 1, insert: 1 })
+  warmUps: Object.entries({ update: 3, page: 1, json: 1, miss: 1, hit: 1, insert: 1 })
     .map(([work, seconds]) => ({ work, callers: 16, seconds: isQuick ? seconds / 10 : seconds })),
   stages: Object.keys(works).flatMap((work) =>
-    (work === "json" || work === "mix" ? [16] : [16, 256]).map((callers) => ({ work, callers }))
+    (["json", "hit", "miss", "mix"].includes(work) ? [16] : [16, 256]).map((callers) => ({ work, callers }))
   ),
   bursts: isQuick ? 1 : Bursts.perResult,
   length: isQuick ? 200 : 300,
@@ -99,7 +101,9 @@ export const table: Table = {
     + "`Schema.Class` rows that have them as `DateTime.Utc`, for which Go uses `time.Time`. Each kind of row has its "
     + "own cluster, which serves all rounds. The callers run in the leader's process. An update moves both rows in "
     + "one index. A page is a linearizable read of a random range of an index. Its caller ignores it, or encodes it "
-    + "to bytes with `JSON.stringify` or `json.Marshal`. Go's callers use every core and effect-raft's use one, so "
+    + "to bytes with `JSON.stringify` or `json.Marshal`. A JSON response comes from `QueryResponse.json`: its hits read "
+    + "up to 100,000 rows, its misses find no row in the cache, and Go uses `json.Marshal` for both. "
+    + "Go's callers use every core and effect-raft's use one, so "
     + "compare the CPU time of pages too. In pages during writes, every tenth call is an update. "
     + `${Bursts.describe(plan(options))}`,
   dataSets: ["structs", "classes"],

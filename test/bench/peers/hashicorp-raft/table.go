@@ -169,12 +169,15 @@ func serveTable[T any](rows int, kind timeType[T]) {
 		}
 		return found
 	}
+	encode := func() { must(json.Marshal(page())) }
 	var mixed atomic.Int64
 	serve(map[string]func(){
 		"insert": func() { insert(1) },
 		"update": update,
 		"page":   func() { page() },
-		"json":   func() { must(json.Marshal(page())) },
+		"json":   encode,
+		"hit":    encode,
+		"miss":   encode,
 		"mix": func() {
 			if mixed.Add(1)%mixPeriod == 0 {
 				update()
