@@ -25,7 +25,7 @@ const assertSame = (found: ReadonlyArray<readonly [Key, Row]>, expected: Readonl
   assert.isTrue(found.every(([key, row], at) => compare(key, expected[at]![0]) === 0 && row === expected[at]![1]))
 }
 
-it.each<(id: number) => Key>([Number, String, (id) => [id % 3, id], (id) => id % 2 ? [id] : `[number ${id + 1}]`])(
+it.each<(id: number) => Key>([Number, String, (id) => [id % 3, id], (id) => id % 2 ? [id] : String(id + 1)])(
   "each of many branching versions reads its own rows, after few or many writes (%#)",
   (keyOf) => {
     const random = new SeededRandom(7)
@@ -73,6 +73,15 @@ it("serves a page without the tree of rows, also after many writes and a discard
   const expected = [...table].filter(([, { group }]) => group === 0)
   Object.defineProperty(table.root, "children", { get: () => assert.fail("the tree was read") })
   assertSame(pageOf(table, 0), expected)
+})
+
+it.each([null, new Date(0)])("leaves a key with %s to the schema, like a member that has read no index", (part) => {
+  const table = filled((id) => [id, "a"])
+  pageOf(table, 0)
+  // The key is invalid on purpose.
+  const key = [-1, part] as Key
+  const row = { group: groups, version: 1 }
+  assert.deepStrictEqual(pageOf(Table.set(table, key, row), groups), [[key, row]])
 })
 
 it("gives a small table no cache, and a version that is too old another one", () => {
