@@ -21,6 +21,8 @@ export type Run = (effect: Effect.Effect<unknown>) => Fiber.Fiber<unknown>
 export interface Opening {
   readonly request: CallPart & Required<Pick<CallPart, "start">>
   readonly timeout: number
+  /** Whether the call has had an earlier attempt. */
+  readonly isRetry: boolean
   readonly options: Pick<Options, "excluded" | "only"> & {
     readonly attempts: RetryPolicy
     readonly onSend: (member: string) => void
@@ -51,9 +53,9 @@ const settle = (entry: Entry, result: Effect.Effect<Result>): void => {
   resume?.(result)
 }
 
-/** A retry has its own backoff and members to avoid, so only a first attempt shares a request. */
-const mayShare = ({ options: { attempts, excluded, only }, request }: Opening): boolean =>
-  request.start.body.length <= maxBodyLength && only === undefined && !attempts.haveFailed(1) && !excluded?.size
+/** A retry has its own timeout, backoff and members to avoid, so only a first attempt shares a request. */
+const mayShare = ({ isRetry, options: { only }, request }: Opening): boolean =>
+  request.start.body.length <= maxBodyLength && only === undefined && !isRetry
 
 /** The response that a request for this call alone would have had. */
 const responseOf = (own: SharedResult, seen: number): Response => {
@@ -141,7 +143,7 @@ export class SharedCalls {
         this.#receive(entries, result, isStart)
       }
     })
-    const ended = Effect.map(sent, (result) => isFailure(result) ? this.#fail(entries, result, isStart) : undefined)
+    const ended = Effect.map(sent, (result) => isFailure(result) ? this.#fail(entries, result, only) : undefined)
     this.#run(ended).addObserver((exit) => {
       if (exit._tag === "Success" || hasResponse) return
       const closed = failureOf(only ?? "the cluster", "Absent", "the client was closed", !mayHaveRun)
@@ -178,13 +180,15 @@ export class SharedCalls {
   }
 
   /** The request has already backed off. */
-  #fail(entries: ReadonlyArray<Entry>, failure: Failure, isStart: boolean): void {
-    if (isStart && (failure.isWithdrawn === true || failure.isTooLarge === true)) return this.#startAlone(entries)
-    // After a failed poll, the calls may have run, even if the poll was never sent.
-    const result = isStart ? failure : { ...failure, isCertain: false }
+  #fail(entries: ReadonlyArray<Entry>, failure: Failure, only: string | undefined): void {
+    if (only !== undefined && failure.isCertain) {
+      // The poll was not sent, for example because the connection is full. The calls are still running.
+      return entries.forEach((entry) => this.#respond(entry, { member: only, response: responseOf(false, 0) }))
+    }
+    if (failure.isWithdrawn === true || failure.isTooLarge === true) return this.#startAlone(entries)
     for (const entry of entries) {
       entry.opening.options.attempts.failed(failure)
-      settle(entry, Effect.succeed(result))
+      settle(entry, Effect.succeed(failure))
     }
   }
 }

@@ -119,6 +119,16 @@ it.effect("a call that a member rejects moves to another member", () =>
     assert.strictEqual(new Set(tried).size, 2)
   })))
 
+it.effect("a retry is sent alone, so that no other call inherits its shorter timeout", () =>
+  seeded(Effect.gen(function*() {
+    const tried = new Set(["0"])
+    // The member reports an interrupted handler as lost, and the client retries without a backoff.
+    const { all, wire } = yield* start((body) => tried.has(body) ? echo(body) : (tried.add(body), Effect.interrupt))
+    assert.deepStrictEqual((yield* run(all(names))).map(endOf), names)
+    const shared = wire.requests.flatMap(({ calls = [] }) => calls.flatMap(({ start }) => start?.body ?? []))
+    assert.deepStrictEqual(shared, [...new Set(shared)])
+  })))
+
 it.effect("an interruption reaches only its own handler", () =>
   seeded(Effect.gen(function*() {
     const stopped: Array<string> = []
@@ -171,11 +181,21 @@ it.effect("a member that does not invite shared requests gets none", () =>
     assert.deepStrictEqual(wire.requests.map(({ start }) => start?.body), names)
   })))
 
-it.effect("the outcome is unknown after a failed poll, even if the poll was never sent", () =>
+it.effect("calls continue alone if a full connection does not accept their poll", () =>
   seeded(Effect.gen(function*() {
     const ran: Array<string> = []
     const { all, wire } = yield* start(recording(ran, 300))
     wire.edit = (request) => request.calls?.some(({ start }) => start === undefined) ? "refuse" : request
+    const exits = yield* run(all(["a", "b", "fast", "c"], once))
+    assert.deepStrictEqual(exits.map(endOf), ["a", "b", "fast", "c"])
+    assert.sameMembers(ran, ["a", "b", "fast", "c"])
+  })))
+
+it.effect("the outcome is unknown after a failed poll, even if the poll was never sent", () =>
+  seeded(Effect.gen(function*() {
+    const ran: Array<string> = []
+    const { all, wire } = yield* start(recording(ran, 300), { requestTimeout: 2000 })
+    wire.edit = (request) => (request.calls?.[0] ?? request).start === undefined ? "refuse" : request
     const exits = yield* run(all(["a", "b", "fast", "c"], once))
     assert.deepStrictEqual(exits.map(endOf), ["a", "Unknown", "fast", "Unknown"])
     assert.sameMembers(ran, ["a", "b", "fast", "c"])
