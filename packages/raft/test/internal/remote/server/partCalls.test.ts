@@ -54,6 +54,16 @@ it.effect("a client that may not use the part neither starts nor polls a call", 
     assert.deepStrictEqual([not, shared, ran], ["now", [lost, { outcomes: [{ absent }] }], ["slow"]])
   })))
 
+it.effect("the long name of an unknown part is not copied for each call", () =>
+  seeded(Effect.gen(function*() {
+    const { server } = yield* start()
+    const calls = starting(...Array<string>(256).fill("a"))
+    const text = JSON.stringify({ part: "x".repeat(100_000), call: "", calls, wait: 100 })
+    const response = yield* MixedCluster.run(server.answer(text))
+    assert.strictEqual(response.match(/"absent"/g)?.length, 256)
+    assert.isBelow(response.length, text.length)
+  })))
+
 it.effect("each call counts against `maxRequests`, and a duplicate of the request starts none", () =>
   seeded(Effect.gen(function*() {
     const { ask, ran } = yield* start({ maxRequests: 2 })
