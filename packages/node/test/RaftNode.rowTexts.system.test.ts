@@ -6,12 +6,12 @@ import * as QueryResponse from "@effect-raft/transport/QueryResponse"
 import * as WatchRoute from "@effect-raft/transport/WatchRoute"
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import { assert, it, vi } from "@effect/vitest"
-import { Cause, Context, DateTime, Effect, Exit, Layer, Option, Result, Schema, Stream } from "effect"
+import { Context, DateTime, Effect, Layer, Option, Result, Schema, SchemaGetter, Stream } from "effect"
 import type * as Core from "effect-raft"
 import { RaftError, Replicated, Table } from "effect-raft"
 import type * as QueryJson from "effect-raft/integration/QueryJson"
 import { FetchHttpClient, HttpRouter, HttpServer, HttpServerResponse } from "effect/http"
-import { HttpApi, HttpApiBuilder, HttpApiClient, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
+import { HttpApi, HttpApiBuilder, HttpApiClient, HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
 import { createServer } from "node:http"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
 import { secondCopy } from "../../../test/fixtures/secondCopy.ts"
@@ -31,8 +31,7 @@ const definition = {
     Put: Replicated.command({ payload: { id: Schema.Int, post: Post }, success: Schema.NullOr(Post) })
   },
   queries: {
-    Page: Replicated.query({ success: Page, error: Empty }),
-    Invalid: Replicated.query({ success: Schema.Tuple([Schema.NullOr(Post), Schema.Int]) })
+    Page: Replicated.query({ success: Page, error: Empty })
   }
 }
 
@@ -47,8 +46,7 @@ class Blog extends Replicated.Service<Blog>()("test/Blog", definition) {
       Page: ({ posts }) =>
         Table.size(posts) === 0
           ? Result.fail(new Empty())
-          : { entries: Table.page(posts, "byTitle", { limit: 50 }).entries, size: Table.size(posts) },
-      Invalid: ({ posts }) => [Option.getOrNull(Table.get(posts, 1)), 0.5]
+          : { entries: Table.page(posts, "byTitle", { limit: 50 }).entries, size: Table.size(posts) }
     }
   )
 }
@@ -60,9 +58,11 @@ class Api extends HttpApi.make("api").add(
   )
 ) {}
 
+const { cached } = Api.groups.blog.endpoints
+
 const handlers = HttpApiBuilder.group(Api, "blog", (group) =>
   group
-    .handle("cached", () => QueryResponse.json(Blog, "Page"))
+    .handle("cached", ({ endpoint }) => QueryResponse.json(endpoint, Blog, "Page"))
     .handle("plain", () => Blog.use((blog) => blog.Page())))
 
 const routes = Layer.mergeAll(
@@ -113,8 +113,10 @@ const spyOnPosts = Effect.acquireRelease(
   return texts.filter((text) => /"(?:entries|ok)":.*"editedAt"/.test(text)).length
 }))
 
-const textOf = (response: HttpServerResponse.HttpServerResponse) =>
-  Effect.promise(() => HttpServerResponse.toWeb(response).text())
+const textOf = (response: unknown) =>
+  HttpServerResponse.isHttpServerResponse(response)
+    ? Effect.promise(() => HttpServerResponse.toWeb(response).text())
+    : Effect.die("The result was not encoded")
 
 it.live("every way to read a page gives the schema's JSON, from the texts of the stored rows", () =>
   Effect.gen(function*() {
@@ -144,23 +146,73 @@ it.live("every way to read a page gives the schema's JSON, from the texts of the
     assert.deepStrictEqual(yield* Context.get(tcp, Blog).Put({ id: 2, post: postOf("Pie") }), postOf("Cake"))
     assert.strictEqual(encodings(), 0)
     const expected = yield* get(`${url}/plain`)
-    assert.strictEqual(yield* textOf(yield* Effect.provideContext(QueryResponse.json(Blog, "Page"), tcp)), expected)
+    assert.strictEqual(
+      yield* textOf(yield* Effect.provideContext(QueryResponse.json(cached, Blog, "Page"), tcp)),
+      expected
+    )
 
     const Other = secondCopy<typeof Core>("raft/src/index.ts")
     const OtherJson = secondCopy<typeof QueryJson>(
       "raft/src/integration/QueryJson.ts"
     )
     const OtherBlog = Other.Replicated.Service<Blog>()("test/Blog", { ...definition, state: Schema.Null })
-    assert.strictEqual(yield* Effect.provideContext(OtherJson.run(OtherBlog, "Page"), local), expected)
-
-    const invalid = yield* Effect.exit(Effect.provideContext(QueryResponse.json(Blog, "Invalid"), local))
-    assert.match(Exit.isFailure(invalid) && Cause.hasDies(invalid.cause) ? Cause.pretty(invalid.cause) : "", /integer/)
+    const other = OtherJson.run(OtherJson.responder(Page, (text) => text), OtherBlog, "Page")
+    assert.strictEqual(yield* Effect.provideContext(other, local), expected)
   }))
 
 it.live("a response calls the function that replaces a client's query", () =>
   Effect.gen(function*() {
     const blog = Context.get(yield* Layer.build(RaftNode.layerMemory([Blog.layer])), Blog)
     const replaced = { ...blog, Page: () => Effect.succeed({ entries: [], size: 7 }) }
-    const response = yield* Effect.provideService(QueryResponse.json(Blog, "Page"), Blog, replaced)
+    const response = yield* Effect.provideService(QueryResponse.json(cached, Blog, "Page"), Blog, replaced)
     assert.strictEqual(yield* textOf(response), "{\"entries\":[],\"size\":7}")
+  }))
+
+const Titles = Schema.Struct({
+  entries: Schema.Array(Schema.Tuple([Schema.Int, Schema.Struct({ title: Schema.String })]))
+})
+const Delayed = Schema.Int.pipe(Schema.decodeTo(Schema.Int, {
+  decode: SchemaGetter.passthrough(),
+  encode: SchemaGetter.transformEffect((size: number) => Effect.delay(Effect.succeed(size), 1))
+}))
+const Sized = Schema.Struct({ size: Schema.Int })
+
+it.live.each<readonly [string, Schema.Codec<unknown, unknown> | ReadonlyArray<Schema.Codec<unknown, unknown>>]>([
+  ["omits fields", Titles],
+  ["encodes a field differently", Schema.Struct({ size: Schema.NumberFromString })],
+  ["has a status", Titles.pipe(HttpApiSchema.status(203))],
+  ["has a content type", Titles.pipe(HttpApiSchema.asJson({ contentType: "application/vnd.api+json" }))],
+  ["is a form", Sized.pipe(HttpApiSchema.asFormUrlEncoded())],
+  ["has several schemas", [Post, Sized.pipe(HttpApiSchema.status(206))]],
+  ["encodes asynchronously", Schema.Struct({ size: Delayed })],
+  ["has no content", Sized.pipe(HttpApiSchema.asNoContent({ decode: () => ({ size: 0 }) }))],
+  ["rejects the result", Post]
+])("a response is that of a plain handler if the endpoint's success %s", ([, success]) =>
+  Effect.gen(function*() {
+    const options = { success, error: [Empty, ...RaftError.all] }
+    const api = HttpApi.make("api").add(
+      HttpApiGroup.make("blog").add(
+        HttpApiEndpoint.get("cached", "/cached", options),
+        HttpApiEndpoint.get("plain", "/plain", options)
+      )
+    )
+    const group = HttpApiBuilder.group(api, "blog", (group) =>
+      group
+        .handle("cached", ({ endpoint }) => QueryResponse.json(endpoint, Blog, "Page"))
+        .handle("plain", () => Blog.use((blog) => blog.Page())))
+    const local = yield* Layer.build(
+      HttpRouter.serve(Layer.provide(HttpApiBuilder.layer(api), group), { disableLogger: true, disableListenLog: true })
+        .pipe(
+          Layer.provideMerge(NodeHttpServer.layer(() => createServer(), { port: 0, host: "127.0.0.1" })),
+          Layer.provideMerge(RaftNode.layerMemory([Blog.layer]))
+        )
+    )
+    const url = HttpServer.formatAddress(Context.get(local, HttpServer.HttpServer).address)
+    yield* Context.get(local, Blog).Put({ id: 1, post: postOf("Bread") })
+    const answerOf = (path: string) =>
+      Effect.promise(async () => {
+        const response = await fetch(url + path)
+        return [response.status, response.headers.get("content-type"), await response.text()]
+      })
+    assert.deepStrictEqual(yield* answerOf("/cached"), yield* answerOf("/plain"))
   }))

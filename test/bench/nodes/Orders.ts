@@ -4,6 +4,7 @@
  */
 import { DateTime, Result, Schema } from "effect"
 import { Replicated, Table } from "effect-raft"
+import { HttpApiEndpoint } from "effect/http-api"
 
 export const tenants = 100
 export const pageSize = 50
@@ -50,13 +51,9 @@ const pageOf = (row: typeof Order) =>
     success: Schema.Array(Schema.Tuple([Schema.String, row]))
   })
 
-/** Another view of `Orders`. It has its own copy of the row schema, and so shares no cached text with the others. */
+/** An endpoint for pages. It has its own copy of the row schema, and so shares no cached text with the others. */
 export const viewOfPages = (copy: number) =>
-  Replicated.Service<Orders>()("bench/Orders", {
-    state: Schema.Null,
-    commands: {},
-    queries: { Page: pageOf(Order.annotate({ title: `Copy ${copy}` })) }
-  })
+  HttpApiEndpoint.get("page", "/", { success: pageOf(Order.annotate({ title: `Copy ${copy}` })).success })
 
 /** Keys are scattered, as random IDs are. */
 export const keyOf = (n: number) => `order-${(Math.imul(n, 2654435761) >>> 0).toString(16)}`

@@ -39,7 +39,10 @@ const toBytes = (entries: unknown) => Buffer.from(JSON.stringify(entries))
 const respond = (view: ReturnType<typeof viewOfPages>, payload: ReturnType<typeof randomPage>): Page =>
   QueryResponse === undefined
     ? Effect.map(Orders.use((orders) => orders.Page(payload)), toBytes)
-    : Effect.map(QueryResponse.json(view, "Page", payload), ({ body }) => Buffer.from(Reflect.get(body, "text")))
+    : Effect.map(
+      QueryResponse.json(view, Orders, "Page", payload),
+      (response) => Buffer.from(Reflect.get(response, "body").text)
+    )
 
 /** Pages that do not overlap, in a scattered order. A cycle through all views has more rows than the cache holds. */
 const coldPages = function*() {

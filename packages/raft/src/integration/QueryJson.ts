@@ -7,7 +7,8 @@ import type {
   Definition,
   PayloadOf,
   QueryError,
-  QueryOptions
+  QueryOptions,
+  ReplyOf
 } from "../internal/service/definition/serviceDefinition.ts"
 
 /** The arguments of a query's function. A payload without required fields may be omitted. */
@@ -15,15 +16,18 @@ export type Arguments<Q extends Definition["queries"][string]> = {} extends Payl
   ? [payload?: PayloadInput<Q["payload"]>, options?: QueryOptions]
   : [payload: PayloadInput<Q["payload"]>, options?: QueryOptions]
 
-/** Runs a query, and encodes its result with the query's `success` schema. */
-export const run = <Self, Id extends string, D extends Definition, T extends keyof D["queries"] & string>(
+export { type Respond, responder } from "../internal/hosting/queryJson.ts"
+export type { ReplyOf }
+
+/** Runs a query. Returns the response to its result, or the result itself if `respond` declines it. */
+export const run = <A, Self, Id extends string, D extends Definition, T extends keyof D["queries"] & string>(
+  respond: QueryJson.Respond<A>,
   service: ServiceClass<Self, Id, D>,
   query: T,
   ...[payload, options]: Arguments<D["queries"][T]>
-): Effect.Effect<string, QueryError<D["queries"][T]>, Self> =>
-  Effect.flatMap(
-    service,
-    // The cast is safe: the errors come from the client's function for this query.
-    (client) =>
-      QueryJson.run(service, client, query, payload, options) as Effect.Effect<string, QueryError<D["queries"][T]>>
-  )
+): Effect.Effect<A | ReplyOf<D["queries"][T]>, QueryError<D["queries"][T]>, Self> =>
+  Effect.flatMap(service, (client) => {
+    const outcome = QueryJson.run(respond, service, client, query, payload, options)
+    // The cast is safe: the result and the errors come from the client's function for this query.
+    return outcome as Effect.Effect<A | ReplyOf<D["queries"][T]>, QueryError<D["queries"][T]>>
+  })
