@@ -175,6 +175,12 @@ const Delayed = Schema.Int.pipe(Schema.decodeTo(Schema.Int, {
   decode: SchemaGetter.passthrough(),
   encode: SchemaGetter.transformEffect((size: number) => Effect.delay(Effect.succeed(size), 1))
 }))
+const Masked = Schema.Int.pipe(Schema.decodeTo(Schema.Int, {
+  decode: SchemaGetter.passthrough(),
+  encode: SchemaGetter.transformEffect((size: number) =>
+    Effect.map(Effect.serviceOption(HttpRouter.RouteContext), (route) => Option.isSome(route) ? 0 : size)
+  )
+}))
 const Sized = Schema.Struct({ size: Schema.Int })
 
 it.live.each<readonly [string, Schema.Codec<unknown, unknown> | ReadonlyArray<Schema.Codec<unknown, unknown>>]>([
@@ -185,6 +191,7 @@ it.live.each<readonly [string, Schema.Codec<unknown, unknown> | ReadonlyArray<Sc
   ["is a form", Sized.pipe(HttpApiSchema.asFormUrlEncoded())],
   ["has several schemas", [Post, Sized.pipe(HttpApiSchema.status(206))]],
   ["encodes asynchronously", Schema.Struct({ size: Delayed })],
+  ["reads the request's context", Schema.Struct({ size: Masked })],
   ["has no content", Sized.pipe(HttpApiSchema.asNoContent({ decode: () => ({ size: 0 }) }))],
   ["rejects the result", Post]
 ])("a response is that of a plain handler if the endpoint's success %s", ([, success]) =>

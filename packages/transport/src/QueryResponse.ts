@@ -49,7 +49,7 @@ const responders = new WeakMap<HttpApiEndpoint.Constraint, Respond>()
 /**
  * Runs a query, and responds with its result, encoded with the endpoint's `success` schema. It takes the arguments of
  * the query's function, and fails as that function does. If the endpoint has several `success` schemas, response
- * headers or another format than JSON, it returns the result for `HttpApi` to encode.
+ * headers, an effectful encoder or a format other than JSON, it returns the result for `HttpApi` to encode.
  *
  * A stored row is encoded once, and later responses reuse its text. The process caches up to 131,072 rows and 64 MiB.
  * A row is not cached if it is plain JSON already, which is as fast without a cache. Neither is it if it holds bytes, a

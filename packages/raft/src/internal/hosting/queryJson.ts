@@ -4,6 +4,7 @@ import type * as Schema from "effect/Schema"
 import { tryOr } from "../primitives/resourceErrors.ts"
 import * as PayloadEncoder from "../schema/codec/payloads/payloadEncoder.ts"
 import { textOf } from "../schema/codec/text/jsonText.ts"
+import { hasEffects } from "../schema/codec/text/pureSchemas.ts"
 import * as ResultText from "../schema/codec/text/resultText.ts"
 import { copyOf } from "../schema/values/resultCopy.ts"
 import { uncopied } from "../service/client/localClient.ts"
@@ -12,8 +13,9 @@ import * as Registry from "../service/definition/registry.ts"
 /** Turns a result into a response, or returns undefined to decline it. It must not keep or change the result. */
 export type Respond<A> = (result: unknown) => A | undefined
 
-/** Declines a result that the schema rejects, or cannot encode synchronously and without services. */
+/** Declines a result that the schema rejects, and every result if the encoder needs the caller's fiber. */
 export const responder = <A>(schema: Schema.Codec<unknown, unknown>, ofText: (text: string) => A): Respond<A> => {
+  if (hasEffects(schema.ast)) return () => undefined
   const encode = ResultText.encoder(schema, PayloadEncoder.ofValue(schema).encode)
   return (result) => {
     const text = tryOr(() => textOf(encode(result)), undefined)

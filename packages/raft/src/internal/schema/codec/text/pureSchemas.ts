@@ -68,3 +68,11 @@ const isImpure = (ast: AST): boolean =>
   !hasPureType(ast) || !hasPureEncoding(ast) || !checksOf(ast).every(isBuiltInCheck)
 
 export const isPure = (ast: AST): boolean => !someLinked(ast, isImpure)
+
+const runsEffect = ({ transformation: each }: SchemaAST.Link): boolean =>
+  !transformations.has(each) &&
+  (each._tag === "Middleware" || each.encode._tag === "TransformEffect" ||
+    each.encode._tag === "TransformOptionalEffect")
+
+/** Whether the encoder runs an effect, which may wait or read the services of its fiber. */
+export const hasEffects = (ast: AST): boolean => someLinked(ast, ({ encoding }) => encoding?.some(runsEffect) === true)
