@@ -13,6 +13,10 @@ const setUp = (...schema: ReadonlyArray<string>) => {
   return one
 }
 
+/** Executes a statement in transaction `id`, on top of the first transaction. */
+const follow = (one: OneDatabase, id: number, sql: string) =>
+  one.database.execute(id, command(), request(sql), [], { transactions: [[1, undefined]], areHidden: false })
+
 const search = "CREATE VIRTUAL TABLE f USING fts5 (text)"
 
 it.each([
@@ -34,7 +38,8 @@ it.each([
 it.each([
   [6, inserts(6)],
   [0, ["SAVEPOINT a", ...inserts(6), "ROLLBACK TO a"]],
-  [6, [...inserts(6), "SAVEPOINT a", ...inserts(6), "ROLLBACK TO a"]]
+  [6, [...inserts(6), "SAVEPOINT a", ...inserts(6), "ROLLBACK TO a"]],
+  [7, [...inserts(6), "SAVEPOINT a", "RELEASE a", ...inserts(1)]]
 ])("long transaction %# keeps its %i rows to itself", (n, statements) => {
   const one = setUp()
   const long = one.begin()
@@ -55,10 +60,16 @@ it("transactions on top of a long commit in flight see its rows, and not those o
   const one = setUp()
   const first = one.begin()
   for (const sql of inserts(6)) first.execute(sql)
-  const follow = (id: number, sql: string) =>
-    one.database.execute(id, command(), request(sql), [], { transactions: [[1, undefined]], areHidden: false })
   for (const id of [2, 3]) {
-    for (const sql of inserts(6)) follow(id, sql)
-    expect(follow(id, count)).toMatchObject({ outcome: { rows: [{ n: 12 }] } })
+    for (const sql of inserts(6)) follow(one, id, sql)
+    expect(follow(one, id, count)).toMatchObject({ outcome: { rows: [{ n: 12 }] } })
   }
+})
+
+it("a transaction cannot roll back to a savepoint that a long commit in flight has left open", () => {
+  const one = setUp()
+  const first = one.begin()
+  for (const sql of [...inserts(6), "SAVEPOINT a", ...inserts(1)]) first.execute(sql)
+  expect(follow(one, 2, "ROLLBACK TO a")).toMatchObject({ outcome: { rejection: { message: "no such savepoint: a" } } })
+  expect(follow(one, 3, count)).toMatchObject({ outcome: { rows: [{ n: 7 }] } })
 })
