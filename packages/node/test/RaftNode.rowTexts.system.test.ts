@@ -62,7 +62,7 @@ const { cached } = Api.groups.blog.endpoints
 
 const handlers = HttpApiBuilder.group(Api, "blog", (group) =>
   group
-    .handle("cached", ({ endpoint }) => QueryResponse.json(endpoint, Blog, "Page"))
+    .handle("cached", ({ endpoint }) => QueryResponse.json(Api, endpoint, Blog, "Page"))
     .handle("plain", () => Blog.use((blog) => blog.Page())))
 
 const routes = Layer.mergeAll(
@@ -147,7 +147,7 @@ it.live("every way to read a page gives the schema's JSON, from the texts of the
     assert.strictEqual(encodings(), 0)
     const expected = yield* get(`${url}/plain`)
     assert.strictEqual(
-      yield* textOf(yield* Effect.provideContext(QueryResponse.json(cached, Blog, "Page"), tcp)),
+      yield* textOf(yield* Effect.provideContext(QueryResponse.json(Api, cached, Blog, "Page"), tcp)),
       expected
     )
 
@@ -164,7 +164,7 @@ it.live("a response calls the function that replaces a client's query", () =>
   Effect.gen(function*() {
     const blog = Context.get(yield* Layer.build(RaftNode.layerMemory([Blog.layer])), Blog)
     const replaced = { ...blog, Page: () => Effect.succeed({ entries: [], size: 7 }) }
-    const response = yield* Effect.provideService(QueryResponse.json(cached, Blog, "Page"), Blog, replaced)
+    const response = yield* Effect.provideService(QueryResponse.json(Api, cached, Blog, "Page"), Blog, replaced)
     assert.strictEqual(yield* textOf(response), "{\"entries\":[],\"size\":7}")
   }))
 
@@ -182,6 +182,12 @@ const Masked = Schema.Int.pipe(Schema.decodeTo(Schema.Int, {
   )
 }))
 const Sized = Schema.Struct({ size: Schema.Int })
+const SizeInHeader = Sized.pipe(
+  HttpApiSchema.encodeToWithHeaders(
+    { body: Sized, headers: { "x-size": Schema.Int } },
+    { decode: ({ body }) => body, encode: (body) => ({ body, headers: { "x-size": body.size } }) }
+  )
+)
 
 it.live.each<readonly [string, Schema.Codec<unknown, unknown> | ReadonlyArray<Schema.Codec<unknown, unknown>>]>([
   ["omits fields", Titles],
@@ -193,6 +199,7 @@ it.live.each<readonly [string, Schema.Codec<unknown, unknown> | ReadonlyArray<Sc
   ["encodes asynchronously", Schema.Struct({ size: Delayed })],
   ["reads the request's context", Schema.Struct({ size: Masked })],
   ["has no content", Sized.pipe(HttpApiSchema.asNoContent({ decode: () => ({ size: 0 }) }))],
+  ["has headers", SizeInHeader],
   ["rejects the result", Post]
 ])("a response is that of a plain handler if the endpoint's success %s", ([, success]) =>
   Effect.gen(function*() {
@@ -205,7 +212,7 @@ it.live.each<readonly [string, Schema.Codec<unknown, unknown> | ReadonlyArray<Sc
     )
     const group = HttpApiBuilder.group(api, "blog", (group) =>
       group
-        .handle("cached", ({ endpoint }) => QueryResponse.json(endpoint, Blog, "Page"))
+        .handle("cached", ({ endpoint }) => QueryResponse.json(api, endpoint, Blog, "Page"))
         .handle("plain", () => Blog.use((blog) => blog.Page())))
     const local = yield* Layer.build(
       HttpRouter.serve(Layer.provide(HttpApiBuilder.layer(api), group), { disableLogger: true, disableListenLog: true })
@@ -219,7 +226,42 @@ it.live.each<readonly [string, Schema.Codec<unknown, unknown> | ReadonlyArray<Sc
     const answerOf = (path: string) =>
       Effect.promise(async () => {
         const response = await fetch(url + path)
-        return [response.status, response.headers.get("content-type"), await response.text()]
+        const { headers, status } = response
+        return [status, headers.get("content-type"), headers.get("x-size"), await response.text()]
       })
     assert.deepStrictEqual(yield* answerOf("/cached"), yield* answerOf("/plain"))
+  }))
+
+it.live("a result is left to `HttpApi` if the response depends on more than its schema", () =>
+  Effect.gen(function*() {
+    const blog = Context.get(yield* Layer.build(RaftNode.layerMemory([Blog.layer])), Blog)
+    const page = yield* Effect.andThen(blog.Put({ id: 1, post: postOf("Bread") }), blog.Page())
+    const sized = HttpApiEndpoint.get("sized", "/sized", { success: Sized })
+    const headed = HttpApiEndpoint.get("headed", "/headed", {
+      success: HttpApiSchema.WithHeaders(Sized, { "x-size": Schema.Int })
+    })
+    const raw = HttpApiEndpoint.get("raw", "/raw", { success: Schema.toType(Sized), disableCodecs: true })
+    const group = HttpApiGroup.make("blog").add(sized, headed, raw)
+    const api = HttpApi.make("api").add(group)
+    const strict = api.annotate(HttpApi.ParseOptions, { onExcessProperty: "error" })
+    const unchecked = HttpApiGroup.make("other").add(sized)
+      .annotate(HttpApi.SuccessParseOptions, { disableChecks: true })
+    const provide = Effect.provideService(Blog, blog)
+
+    const encoded = QueryResponse.json(api, sized, Blog, "Page")
+    const exempt = QueryResponse.json(strict.annotate(HttpApi.SuccessParseOptions, {}), sized, Blog, "Page")
+    for (const response of [encoded, exempt]) {
+      assert.strictEqual(yield* textOf(yield* provide(response)), "{\"size\":1}")
+    }
+
+    const declined = {
+      headers: QueryResponse.json(api, headed, Blog, "Page"),
+      disableCodecs: QueryResponse.json(api, raw, Blog, "Page"),
+      "options of the API": QueryResponse.json(strict, sized, Blog, "Page"),
+      "options of one of two groups": QueryResponse.json(api.add(unchecked), sized, Blog, "Page"),
+      "endpoint of another API": QueryResponse.json(api, cached, Blog, "Page")
+    }
+    for (const [name, result] of Object.entries(declined)) {
+      assert.deepStrictEqual<unknown>(yield* provide(result), page, name)
+    }
   }))

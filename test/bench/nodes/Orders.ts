@@ -4,7 +4,7 @@
  */
 import { DateTime, Result, Schema } from "effect"
 import { Replicated, Table } from "effect-raft"
-import { HttpApiEndpoint } from "effect/http-api"
+import { HttpApi, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
 
 export const tenants = 100
 export const pageSize = 50
@@ -52,8 +52,11 @@ const pageOf = (row: typeof Order) =>
   })
 
 /** An endpoint for pages. It has its own copy of the row schema, and so shares no cached text with the others. */
-export const viewOfPages = (copy: number) =>
-  HttpApiEndpoint.get("page", "/", { success: pageOf(Order.annotate({ title: `Copy ${copy}` })).success })
+export const viewOfPages = (copy: number) => {
+  const { success } = pageOf(Order.annotate({ title: `Copy ${copy}` }))
+  const endpoint = HttpApiEndpoint.get("page", "/", { success })
+  return { api: HttpApi.make("api").add(HttpApiGroup.make("orders").add(endpoint)), endpoint }
+}
 
 /** Keys are scattered, as random IDs are. */
 export const keyOf = (n: number) => `order-${(Math.imul(n, 2654435761) >>> 0).toString(16)}`

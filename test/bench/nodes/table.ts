@@ -40,7 +40,7 @@ const respond = (view: ReturnType<typeof viewOfPages>, payload: ReturnType<typeo
   QueryResponse === undefined
     ? Effect.map(Orders.use((orders) => orders.Page(payload)), toBytes)
     : Effect.map(
-      QueryResponse.json(view, Orders, "Page", payload),
+      QueryResponse.json(view.api, view.endpoint, Orders, "Page", payload),
       (response) => Buffer.from(Reflect.get(response, "body").text)
     )
 
