@@ -2,6 +2,7 @@
 import type { Membership } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import * as Net from "node:net"
+import { setImmediate } from "node:timers"
 import * as Tls from "node:tls"
 import { type Address, faultOfMember, locate, type SocketFile } from "../../Address.ts"
 import { anyNode, faultOfName, refuse } from "../../Handshake.ts"
