@@ -8,10 +8,10 @@ import { lines, node } from "./Program.ts"
 
 /** The maximum ratios of `nodes/budget.ts`, by node and number of callers. */
 const limits = new Map([
-  // Multiples of a fiber that only waits. The ratios depend on the processor, and reach 4.7 and 9.5 on a Xeon with
-  // 2 GHz. The limits are 25% and 15% above that.
-  ["single 256", 5.9],
-  ["single 1", 11],
+  // Multiples of a fiber that only waits. The ratios depend on the host: they reach 4.7 and 9.5 on a Xeon with 2 GHz,
+  // and 6.2 and 20 on a crowded EPYC, also for 0.13.0. The limits are 20% above that.
+  ["single 256", 7.4],
+  ["single 1", 24],
   // Multiples of `single`, about 20% above the highest measured ratios.
   ["typed 256", 1.5],
   ["typed 1", 1.35],
