@@ -21,7 +21,7 @@ export const seal: ReadonlyArray<Row> = [
   {
     name: "seal-precedes-finalization",
     file: "raft/leaderEntries.ts",
-    find: " && capability !== sealedCapability",
+    find: " && !isSeal(capability)",
     replace: "",
     removes: "changes an existing cluster only when it is finalized",
     test: "packages/raft/test/internal/service/seal/entryClock.test.ts"
