@@ -28,7 +28,7 @@ export const seal: ReadonlyArray<Row> = [
   },
   {
     name: "clock-stays-replaced",
-    file: "raft/entryClock.ts",
+    file: "raft/builtIns.ts",
     find: "Real.now = realNow\n",
     replace: "\n",
     removes: "restores the globals after a batch",

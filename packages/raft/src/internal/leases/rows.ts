@@ -8,7 +8,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { LogPosition } from "../../engine/data/LogPosition.ts"
 import * as Table from "../../Table.ts"
-import * as IdFloor from "../capabilities/idFloor.ts"
+import { running } from "../primitives/handlerInputs.ts"
 import type { FieldGuard, OnOutcome } from "../service/definition/fieldGuards.ts"
 import type { Lease } from "../service/definition/lease.ts"
 import { newEntries } from "../sortedMap/mapDiff.ts"
@@ -43,7 +43,7 @@ export const grant = (leases: Stored, key: string, millis: number): readonly [St
   if (!(millis >= periods.min && millis <= periods.max)) {
     throw new RangeError(`the period of a lease is ${millis} ms, and must be from 1 second to 5 minutes`)
   }
-  const token = Math.max(leases.lastToken, IdFloor.current()) + 1
+  const token = Math.max(leases.lastToken, running.idFloor) + 1
   return [{ rows: Table.set(leases.rows, key, { token, millis }), lastToken: token }, { key, token, millis }]
 }
 

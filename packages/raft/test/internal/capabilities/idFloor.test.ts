@@ -4,11 +4,12 @@ import { Outbox } from "effect-raft"
 import * as IdFloor from "../../../src/internal/capabilities/idFloor.ts"
 import { SessionTable } from "../../../src/internal/commands/sessions/sessionTable.ts"
 import { LeaderEntries } from "../../../src/internal/commands/time/leaderEntries.ts"
+import { using } from "../../../src/internal/primitives/handlerInputs.ts"
 
 const empty = Outbox.empty(Outbox.schema(Schema.String))
 const cluster = { origin: 2, term: 1 }
 const nextId = (agreed: ReadonlyArray<string>) =>
-  IdFloor.using(IdFloor.floorIn(agreed), () => Outbox.add(empty, "item").lastId)
+  using({ idFloor: IdFloor.floorIn(agreed) }, () => Outbox.add(empty, "item").lastId)
 
 it("IDs count from the time in microseconds in a restored cluster, even if it repeats a term", () => {
   const original = IdFloor.record(["other"], { origin: 25, term: 1 }, 0)

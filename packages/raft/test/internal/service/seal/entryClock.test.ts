@@ -12,6 +12,11 @@ class Stamped extends Schema.Class<Stamped>("Stamped")({
 
 class Later extends Date {}
 
+const { Now, Now: { instant } } = Reflect.get(globalThis, "Temporal")
+const formatter = new Intl.DateTimeFormat("en-US", { dateStyle: "long", timeStyle: "long", timeZone: "UTC" })
+const { format } = formatter
+const parse = (text: string) => Date.parse(text.replace(" at ", " ").replace(/\s/g, " "))
+
 const readers: Record<string, () => number> = {
   "Date.now()": () => Date.now(),
   "new Date()": () => new Date().getTime(),
@@ -20,6 +25,44 @@ const readers: Record<string, () => number> = {
   "DateTime.nowUnsafe": () => DateTime.toEpochMillis(DateTime.nowUnsafe()),
   "Effect's default clock": () => DateTime.toEpochMillis(Effect.runSync(DateTime.now))
 }
+
+const indirectReaders: Record<string, () => number> = {
+  "format()": () => parse(formatter.format()),
+  "a kept format": () => parse(format(undefined)),
+  "formatToParts()": () => parse(formatter.formatToParts().map(({ value }) => value).join("")),
+  "a kept Temporal.Now": () => Now.zonedDateTimeISO().epochMilliseconds,
+  "a kept Temporal.Now.instant": () => instant().epochMilliseconds,
+  plainDateTimeISO: () => Date.parse(`${Now.plainDateTimeISO("UTC")}Z`),
+  "plainDateISO and plainTimeISO": () => Date.parse(`${Now.plainDateISO("UTC")}T${Now.plainTimeISO("UTC")}Z`)
+}
+
+it.each(Object.entries(indirectReaders))("%s reads the entry's clock, and otherwise the process's", (_, read) => {
+  const clock = new EntryClock()
+  assert.strictEqual(clock.at(day + 5000, read), day + 5000)
+  clock.lastRead = undefined
+  assert.closeTo(read(), Date.now(), 5000)
+  assert.isUndefined(clock.lastRead)
+  assert.closeTo(clock.observing(read), Date.now(), 5000)
+  assert.isDefined(clock.lastRead)
+})
+
+it("a clock that only observes reads the one around it", () => {
+  assert.strictEqual(new EntryClock().at(day, () => new EntryClock().observing(() => Date.now())), day)
+})
+
+it.effect.each([[5, "NaN"], [6, "0"]] as const)(
+  "at feature level %s, new Date(null) has the time %s from the first command on",
+  ([featureLevel, time]) =>
+    scenario({
+      state: Schema.Array(Schema.String),
+      initial: [],
+      run: (all) => [[...all, `${Date.now() && new Date(null as never).getTime()}`], 0],
+      featureLevel
+    }, function*({ agreed, run }) {
+      yield* Effect.andThen(run(), run())
+      assert.deepStrictEqual(yield* agreed, [time, time])
+    })
+)
 
 it.effect.each(Object.entries(readers))(
   "%s gives every member the date of the entry, from a cluster's first command on",
@@ -94,7 +137,8 @@ describe("the globals", () => {
       ]
       return [
         made.map((date) => [date.getTime(), date instanceof Date, date.constructor === Date]),
-        [outside.constructor === Date, Date.name, Date.UTC(2020, 0), new Date(undefined as never).getTime()]
+        [outside.constructor === Date, Date.name, Date.length, Date.UTC(2020, 0)],
+        [undefined, null, true, "", [], 0.5].map((value) => new Date(value as never).getTime())
       ]
     }
     assert.deepStrictEqual(new EntryClock().at(day, observe), observe())
