@@ -6,7 +6,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { type Assumption, holds } from "../../../shared/Assumptions.ts"
-import { prototypeOf } from "./readOnly.ts"
+import { prototypeOf } from "./legacy/derivedPrototypes.ts"
 
 /** Matches a constructor or a private member, also as compiled by TypeScript, Babel, SWC or esbuild. */
 const hiddenState = /(?<![.\w])constructor\s*\(|\.#[\p{L}_$]|_classPrivate|_class_private|__private(Get|Method)/u

@@ -1,6 +1,6 @@
 /** Explains the error that a handler gets when it changes a frozen state. */
 import { tryOr } from "../../primitives/resourceErrors.ts"
-import { refusal } from "../../schema/values/readOnly.ts"
+import { refusal } from "../../schema/values/mutators.ts"
 import { phrases } from "./mistakes.ts"
 
 /** The messages of V8, of JavaScriptCore and of SpiderMonkey. */
