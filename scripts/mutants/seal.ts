@@ -60,9 +60,9 @@ export const seal: ReadonlyArray<Row> = [
   },
   {
     name: "trial-uses-a-mutable-state",
-    file: "raft/trials.ts",
-    find: "slot.isReadOnly ? slot.state : this.#copyOf(slot)",
-    replace: "slot.state",
+    file: "raft/copies.ts",
+    find: "watched(bytes.slice(), ",
+    replace: "watched(bytes, ",
     removes: "keeps a trial from changing its member's state",
     test: "packages/raft/test/internal/service/seal/trials.test.ts"
   },
@@ -76,7 +76,7 @@ export const seal: ReadonlyArray<Row> = [
   },
   {
     name: "trial-ignores-the-reply",
-    file: "raft/trials.ts",
+    file: "raft/repetition.ts",
     find: " && delta(one?.reply, other?.reply) === 0",
     replace: "",
     removes: "refuses a command whose reply is random",

@@ -1,0 +1,29 @@
+/**
+ * Checks a committed command that has drawn a random value. A draw proves nothing, because a library may refill a pool
+ * on one member only. Two runs that give different states do: such a command cannot have one result on all members, so
+ * failing it splits no cluster that would have agreed.
+ *
+ * The verdict is replicated. It depends on the schema, the state and the entry, and on no timer, budget or cache.
+ */
+import { biased } from "../../primitives/builtIns.ts"
+import type { HostedService } from "../definition/hostedService.ts"
+import * as DryRun from "./dryRun.ts"
+import type { Terms } from "./loan/ledger.ts"
+import { Loan } from "./loan/loan.ts"
+
+/** The schema decides what is copied, because members differ in what they know about the mutable parts of a state. */
+const terms: Terms = { allowance: Number.POSITIVE_INFINITY, frozen: "bySchema", onlyProtects: true }
+
+/** The state must be sealed, and the caller must have entered the entry's clock. Replies are never compared. */
+export const dependsOnDraws = (
+  service: HostedService,
+  label: string,
+  state: unknown,
+  handler: DryRun.Handler
+): boolean => {
+  const changeWith = (isHigh: boolean): number => {
+    const loan = new Loan(service.described.state.ast, state, terms)
+    return DryRun.run(service, label, loan, (lent) => biased(isHigh, () => handler(lent)))?.change ?? 0
+  }
+  return changeWith(false) !== changeWith(true)
+}
