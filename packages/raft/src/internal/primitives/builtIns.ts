@@ -231,15 +231,21 @@ export const replacingDate = <A>(work: () => A, replacesClass: boolean): A => {
   }
 }
 
-/** Makes the setters of all dates call `check` first, which throws for a stored date. Returns false as `wrap` does. */
+/**
+ * Makes the setters of all dates call `check` first, which throws for a stored date. Returns false as `wrap` does,
+ * whose proxies would double the time of each call.
+ */
 export const guardDateSetters = (
   prototype: object,
   names: ReadonlyArray<string>,
   check: (date: unknown, name: string) => void
 ): boolean =>
-  names.every((name) =>
-    wrap(prototype, name, (real, self, args) => {
-      check(self, name)
-      return Reflect.apply(real, self, args)
-    })
-  )
+  names.every((name) => {
+    const real: Method = Reflect.get(prototype, name)
+    const setter: Method = function(...args) {
+      check(this, name)
+      return Reflect.apply(real, this, args)
+    }
+    const value = Object.defineProperties(setter, { name: { value: name }, length: { value: real.length } })
+    return Reflect.defineProperty(prototype, name, { value })
+  })

@@ -72,3 +72,14 @@ it("the date of fake timers is protected", () => {
     vi.useRealTimers()
   }
 })
+
+it("two copies of the package share the mark, and wrap the setters once", async () => {
+  const first = stored(new Date(1))
+  const setter = Reflect.get(Date.prototype, "setTime")
+  const path = "../../../../src/internal/schema/values/readOnly.ts?copy"
+  const copy: { protect: typeof protect; isProtected: typeof isProtected } = await import(path)
+  const second = new Date(2)
+  assert.isTrue(copy.protect !== protect && copy.protect(second) && copy.isProtected(first))
+  assert.throws(() => second.setTime(3), TypeError, "read-only")
+  assert.strictEqual(Reflect.get(Date.prototype, "setTime"), setter)
+})
