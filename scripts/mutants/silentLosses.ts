@@ -46,8 +46,8 @@ export const silentLosses: ReadonlyArray<Row> = [
   },
   {
     name: "map-under-any-is-sent",
-    file: "raft/payloadEncoder.ts",
-    find: "if (error instanceof LosslessCodec.LostField) throw error",
+    file: "raft/lostContent.ts",
+    find: "if (error instanceof LostField) throw error",
     replace: "",
     removes: "refuses a payload with a `Map` or `Set` under `Schema.Any`",
     test: "packages/raft/test/internal/schema/codec/payloads/payloadEncoder.test.ts"

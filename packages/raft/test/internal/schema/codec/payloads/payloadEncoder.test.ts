@@ -28,6 +28,25 @@ describe.each(places)("a payload with %s", (_, schema, wrap) => {
     }
   })
 
+  it.each([
+    ["new RangeError('declined')", "Error"],
+    ["NaN", "NaN"],
+    ["-Infinity", "-Infinity"],
+    ["Uint8Array.of(1)", "Uint8Array"],
+    ["new ArrayBuffer(1)", "ArrayBuffer"],
+    ["/a/", "RegExp"],
+    ["Promise.resolve(1)", "Promise"],
+    ["new (class Secret { #text = 'a'; read() { return this.#text } })()", "Secret"]
+  ])("is rejected with the field's name if %s is there", (source, name) => {
+    const data = { list: [{ other: 1 }, runInNewContext(source)] }
+    assert.throws(() => encode({ value: wrap(data) }), `it would lose the ${name} in "list[1]"`)
+  })
+
+  it("keeps the instances and omissions that lose no content", () => {
+    const data = runInNewContext("[new (class { x = 1 })(), new (class {})(), Object(2), { a: undefined, b() {} }]")
+    assert.include(JSON.stringify(encode({ value: wrap(data) })), `[{"x":1},{},2,{}]`)
+  })
+
   it("turns a date into a string, and keeps a collection that has toJSON", () => {
     const listed = Object.assign(new Set(), { toJSON: () => "listed" })
     const json = JSON.stringify(encode({ value: wrap([new Date(0), listed]) }))
@@ -41,17 +60,19 @@ class Carts extends Replicated.Service<Carts>()("app/Carts", {
   queries: { Load: Replicated.query({ payload: { data: Any }, success: Any }) }
 }) {}
 
-it.effect("no client sends a Map under Schema.Any", () =>
+it.effect("no client sends a Map or an Error under Schema.Any", () =>
   TestCluster.scenario(
     Carts.toLayer(null, { Save: (_, { data }) => [data, undefined], Load: (data) => data }),
     (cluster) =>
       Effect.gen(function*() {
-        const data = { cart: new Map([["tea", 2]]) }
-        const save = Carts.use((carts) => carts.Save({ data }))
-        for (const call of [cluster.leader.run(save), save, Carts.use((carts) => carts.Load({ data }))]) {
-          const cause = yield* Effect.flip(Effect.sandbox<unknown, unknown, Carts>(call))
-          assert.isTrue(Cause.hasDies(cause))
-          assert.match(Cause.pretty(cause), /would lose the Map in "cart".*Schema\.ReadonlyMap/)
+        for (const cart of [new Map([["tea", 2]]), new Error("declined")]) {
+          const data = { cart }
+          const save = Carts.use((carts) => carts.Save({ data }))
+          for (const call of [cluster.leader.run(save), save, Carts.use((carts) => carts.Load({ data }))]) {
+            const cause = yield* Effect.flip(Effect.sandbox<unknown, unknown, Carts>(call))
+            assert.isTrue(Cause.hasDies(cause))
+            assert.match(Cause.pretty(cause), /would lose the (Map|Error) in "cart".*Schema\.(ReadonlyMap|Defect)/)
+          }
         }
         assert.isNull(yield* Carts.use((carts) => carts.Load({ data: 1 })))
       }).pipe(
