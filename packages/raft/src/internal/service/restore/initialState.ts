@@ -17,7 +17,9 @@ export interface Service {
 /** Normalizes an initial state, even if it loses content. The node warns about such a state at startup. */
 export const normalizeInitial = ({ described: { codecs }, initial, snapshots }: Service): unknown => {
   try {
-    return codecs.rules.normalized(undefined, initial, { invalid: undefined, tolerated: losses })
+    // Members of every release must derive the same state.
+    const findings = { invalid: undefined, comparesProperties: true, tolerated: losses }
+    return codecs.rules.normalized(undefined, initial, findings)
   } catch (error) {
     if (!Rejection.is(error)) throw error
     return withoutPauses(stabilize(snapshots, initial))
