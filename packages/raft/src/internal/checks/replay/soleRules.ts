@@ -17,9 +17,11 @@ export const refusalOf = (draft: Draft, matching: ReadonlyArray<string> = []): s
   const isSaved = record.baselines.some(({ checkpoint, index }) =>
     checkpoint !== undefined && index >= difference.index
   )
-  const cause = Advice.causeOf(Handlers.within(difference.services, Handlers.unverified(handlers)))
+  const edited = Handlers.within(difference.services, Handlers.unverified(handlers))
+  const result = Advice.changesResult(difference)
+  if (edited.length === 0 && !isSaved && !isRollback) return `${result}. ${Advice.unedited(setup.lastAtStart)}`
   const remedy = isSaved || isRollback ? Advice.rollForward : Advice.stopCleanly
-  return [Advice.changesResult(difference), remedy, Advice.acceptWith(setup.lastAtStart), cause].join(". ")
+  return [result, remedy, Advice.acceptWith(setup.lastAtStart), Advice.causeOf(edited)].join(". ")
 }
 
 /** The node serves the new results, so it must keep them at its next start. */

@@ -31,9 +31,10 @@ describe("a killed sole node", () => {
   for (const [edit, release] of Object.entries({ handler: taxed, helper: withConstant })) {
     test(`stops for an edited ${edit}, and the remedy works`, function*(n1) {
       yield* Effect.all([killAfter(n1, n1.charge), n1.start(release)])
+      const advice = edit === "handler" ? "Start the version that ran before" : "Its source is unchanged. If code"
       assert.match(
         yield* refusalOf(n1),
-        /entry 4 gives another result than before the restart. Start the version that ran before .* RAFT_ACCEPT_REPLAY=4 /
+        new RegExp(`entry 4 gives another result than before the restart. ${advice} .* RAFT_ACCEPT_REPLAY=4 `)
       )
       yield* Effect.all([n1.deploy(original), serves(n1, 200), n1.deploy(release), serves(n1, 200)])
     })
