@@ -7,7 +7,7 @@ import { hostedIn } from "../internal/hosting/publicBoundary.ts"
 import { tryOr } from "../internal/primitives/resourceErrors.ts"
 import { lineOf } from "../internal/reporting/defects.ts"
 import { EntryClock } from "../internal/service/seal/entryClock.ts"
-import { type Mistake, mistakeIn } from "../internal/service/seal/mistakes.ts"
+import { type Mistake, mistakeIn, mistakeOf } from "../internal/service/seal/mistakes.ts"
 import * as Text from "../shared/Text.ts"
 import type { Command, StateMachine } from "../StateMachine.ts"
 
@@ -24,14 +24,14 @@ export interface Found {
 }
 
 /**
- * Recognizes the defect, or the line of a log, that the seal has caused.
+ * Recognizes a defect that the seal has caused. Pass a string for one that has lost its tag: the message that a remote
+ * client has received, or the line of a log.
  *
  * @category getters
  */
 export const find = (defect: unknown): Found | undefined => {
-  const message = lineOf(defect)
-  const mistake = mistakeIn(message)
-  return mistake && { mistake, message }
+  const mistake = typeof defect === "string" ? mistakeIn(defect) : mistakeOf(defect)
+  return mistake && { mistake, message: lineOf(defect) }
 }
 
 /** A custom state machine has no seal, and this copy of the package cannot reach that of another. */

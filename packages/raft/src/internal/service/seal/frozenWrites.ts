@@ -1,7 +1,7 @@
 /** Explains the error that a handler gets when it changes a frozen state. */
 import { tryOr } from "../../primitives/resourceErrors.ts"
 import { refusal } from "../../schema/values/mutators.ts"
-import { phrases } from "./mistakes.ts"
+import { MistakeError, phrases } from "./mistakes.ts"
 
 /** The messages of V8, of JavaScriptCore and of SpiderMonkey. */
 const messages = [
@@ -18,7 +18,8 @@ const isFrozenWrite = (defect: unknown): boolean => tryOr(() => defect instanceo
 /** Returns any other defect unchanged. `label` names the handler. */
 export const explain = (label: string, defect: unknown): unknown =>
   isFrozenWrite(defect)
-    ? new TypeError(
+    ? new MistakeError(
+      "ChangesInPlace",
       `${label} ${phrases.ChangesInPlace}, but the state is frozen (${Object(defect).message}). Change a copy`,
       { cause: defect }
     )

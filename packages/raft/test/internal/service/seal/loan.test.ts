@@ -1,13 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Chunk, HashMap, HashSet, Option, Schema, SchemaTransformation } from "effect"
+import { Cause, Chunk, Effect, HashMap, HashSet, Option, Schema, SchemaTransformation } from "effect"
 import { SortedMap, Table } from "effect-raft"
+import * as SealedHandlers from "effect-raft/integration/SealedHandlers"
 import { Overdrawn, type Terms } from "../../../../src/internal/service/seal/loan/ledger.ts"
 import { Loan } from "../../../../src/internal/service/seal/loan/loan.ts"
 import { delta } from "../../../../src/internal/state/delta/stateDelta.ts"
 import { defectOf, scenario } from "./Scripted.ts"
 
 /** Assigns as lodash does. The body of a `Function` is in sloppy mode, and skips a frozen field without an error. */
-// oxlint-disable-next-line no-new-func, no-implied-eval
 const bump = new Function("box", "box.n++") as (box: unknown) => void
 
 const Box = Schema.Struct({ n: Schema.Int })
@@ -102,7 +102,9 @@ describe("a silent write is refused", () => {
       run: (current, n) => [(n > 0 && bump(find(current)), current), 0]
     }, function*({ run }) {
       yield* run(0)
-      assert.include(yield* defectOf(run(1)), `app/Script.Run changes its state in place: it has changed the field "n"`)
+      const found = SealedHandlers.find(Cause.squash(yield* Effect.flip(Effect.sandbox(run(1)))))
+      assert.strictEqual(found?.mistake, "ChangesInPlace")
+      assert.include(found?.message, `app/Script.Run changes its state in place: it has changed the field "n"`)
     })
   })
 
