@@ -1,4 +1,6 @@
 /** Normalizes an initial state, and detects content that normalization drops. */
+import { crc32 } from "../../../shared/Checksum.ts"
+import { isChecked, type ServiceHashes } from "../../machine/replayTrace.ts"
 import { tryOr } from "../../primitives/resourceErrors.ts"
 import { withoutPauses } from "../../primitives/withoutPauses.ts"
 import { messageOf } from "../../reporting/defects.ts"
@@ -24,6 +26,20 @@ export const normalizeInitial = ({ described: { codecs }, initial, snapshots }: 
     if (!Rejection.is(error)) throw error
     return withoutPauses(stabilize(snapshots, initial))
   }
+}
+
+/**
+ * Hashes the initial states of the application's services. A state that holds a generated value, such as a random ID,
+ * has another hash in each process. A state that cannot be hashed is omitted.
+ */
+export const hashInitialStates = (services: ReadonlyArray<Service>): ServiceHashes => {
+  const hashOf = (service: Service) => {
+    const { bytes, form } = service.snapshots.keep(normalizeInitial(service), "normalized")
+    const sum = Array.from(bytes()).reduce((earlier, chunk) => crc32(chunk, earlier), 0)
+    return [[service.described.id, `${form} ${sum}`] as const]
+  }
+  const own = services.filter(({ described }) => isChecked(described.id))
+  return Object.fromEntries(own.flatMap((service) => tryOr(() => hashOf(service), [])))
 }
 
 /** Describes a field of an initial state that a union drops. Only this loss prevents a bootstrap. */
