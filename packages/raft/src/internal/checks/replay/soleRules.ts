@@ -1,4 +1,5 @@
 /** The reducer's rules for a sole member that has replayed its log. It has only its receipts to compare with. */
+import { serviceOfInitial } from "../../machine/replayTrace.ts"
 import * as Handlers from "./editedHandlers.ts"
 import type { Difference } from "./receipts/receiptFindings.ts"
 import * as Advice from "./replayAdvice.ts"
@@ -6,13 +7,30 @@ import type { Draft } from "./replayDraft.ts"
 import { accepts } from "./replayState.ts"
 import { isTrusted } from "./saveRules.ts"
 
+/**
+ * Returns why the node must stop, if acknowledged commands have been replayed on another initial state. Their receipts
+ * show only what each has changed. A checkpoint that has replaced the state has also cleared the call.
+ */
+const initialRefusalOf = (
+  { facts: { receipts }, state }: Draft,
+  matching: ReadonlyArray<string>
+): string | undefined => {
+  const { handlers, setup: { lastAtStart } } = state
+  for (const [name, index] of handlers.unverified) {
+    const id = serviceOfInitial(name)
+    if (id === undefined || matching.includes(id) || index > lastAtStart || accepts(state, index)) continue
+    if (receipts?.unchecked.includes(id) === false) return Advice.otherInitial(id, lastAtStart)
+  }
+  return undefined
+}
+
 /** Returns why the node must stop, if the replay has changed an acknowledged result outside the `matching` services. */
 export const refusalOf = (draft: Draft, matching: ReadonlyArray<string> = []): string | undefined => {
   const { facts: { receipts }, state: { handlers, isRollback, record, setup } } = draft
   const difference = receipts?.differences.find(({ services, verdict }) =>
     verdict === "Block" && services.some((id) => !matching.includes(id))
   )
-  if (difference === undefined) return undefined
+  if (difference === undefined) return initialRefusalOf(draft, matching)
   // Such a checkpoint would have overruled the replay, if this version could load it.
   const isSaved = record.baselines.some(({ checkpoint, index }) =>
     checkpoint !== undefined && index >= difference.index
@@ -51,6 +69,10 @@ const trustHandlers = (draft: Draft): void => {
 
 /** A replay that leaves nothing to verify gets no verdict, so the alarm of a refused version ends here. */
 export const onCaughtUp = (draft: Draft): void => {
+  const { handlers } = draft.state
+  // An initial state may change freely if no command of the past has run on it.
+  const unverified = Handlers.unverified(handlers)
+  draft.trust(handlers.edited.filter((name) => serviceOfInitial(name) !== undefined && !unverified.includes(name)))
   if (draft.facts.isAlone && isTrusted(draft)) draft.act({ _tag: "ResolveBlockAlarm" })
 }
 

@@ -68,6 +68,7 @@ export class ResultReporter {
     const change = changeOf(this.#before, slot.state, rule)
     this.#isRunning = false
     this.#before = undefined
+    if (this.#trace.edited.size > 0) this.#trace.onReceipt(slot.id, commands.indexOf(offset))
     const hasFailed = change === 0 && isWithoutEffect(reply)
     const checksum = hasFailed ? undefined : checksumOf(reply, replies)
     this.#trace.listener?.onCommand(commands.indexOf(offset), commands.termOf(offset), commands.nowOf(offset), {
