@@ -27,6 +27,14 @@ export const seal: ReadonlyArray<Row> = [
     test: "packages/raft/test/internal/service/seal/entryClock.test.ts"
   },
   {
+    name: "committed-draw-is-not-checked",
+    file: "raft/commandRunner.ts",
+    find: "this.options.trials.confirm(route, textOf(offset), position, now)",
+    replace: "",
+    removes: "fails a committed command that stores a random value",
+    test: "packages/raft/test/internal/service/seal/draws.test.ts"
+  },
+  {
     name: "clock-stays-replaced",
     file: "raft/builtIns.ts",
     find: "Real.now = realNow\n",

@@ -3,12 +3,15 @@ import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Logger, Scope } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, Replicated } from "effect-raft"
+import type { Storage } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import { join } from "node:path"
 import { run } from "../../packages/cli/test/internal/work/WorkCluster.ts"
 import { runOver } from "../../packages/cli/test/SqlNodes.ts"
+import { countDraws } from "../../packages/raft/src/internal/primitives/builtIns.ts"
 import { importProgram } from "../released/Release.ts"
 import * as LedgerData from "./LedgerData.ts"
+import { Probes } from "./Probes.ts"
 import { Ledger } from "./raftNode/Ledger.ts"
 import { requestedLevel } from "./requestedLevel.ts"
 
@@ -25,23 +28,33 @@ const versions = {
 const ids = ["n1", "n2", "n3"]
 const members = ids.map((id) => ({ id, address: `${id}:1` }))
 
-/** Three members on 0.13.0, and a client and the CLI of this version. */
-const makeCluster = Effect.gen(function*() {
+type Version<A> = (options: Raft.Options) => Layer.Layer<A | Raft.Raft, Error, Storage | Transport>
+
+/** Three members on 0.13.0, and the CLI of this version. */
+const makeNodes = Effect.fnUntraced(function*<A, Name extends string>(layers: Record<Name | "released", Version<A>>) {
   const transport = Layer.succeed(Transport, { join: (yield* MemoryNetwork.MemoryNetwork).join })
   const disks = new Map([...ids, "n4"].map((id) => [id, MemoryStorage.makeDisk()]))
-  const running = new Map<string, { services: Context.Context<Ledger | Raft.Raft>; scope: Scope.Closeable }>()
-  const restart = Effect.fnUntraced(function*(id: string, version: keyof typeof versions) {
+  const running = new Map<string, { services: Context.Context<A | Raft.Raft>; scope: Scope.Closeable }>()
+  const restart = Effect.fnUntraced(function*(id: string, version: Name | "released") {
     const previous = running.get(id)
     running.delete(id)
     if (previous !== undefined) yield* Scope.close(previous.scope, Exit.void)
     const scope = yield* Scope.fork(yield* Effect.scope)
-    const node = versions[version]({ id, ...ids.includes(id) && { bootstrap: { members } } })
+    const node = layers[version]({ id, ...ids.includes(id) && { bootstrap: { members } } })
     const storage = MemoryStorage.layerDisk(disks.get(id)!)
     const services = yield* Layer.buildWithScope(Layer.fresh(Layer.provide(node, [storage, transport])), scope)
     running.set(id, { services, scope })
     yield* Effect.sleep("5 seconds")
   })
   yield* Effect.forEach(ids, (id) => restart(id, "released"), { concurrency: 3 })
+  const cli = (...args: ReadonlyArray<string>) => runOver(transport, ...args, "--nodes", "n1=n1:1,n2=n2:1,n3=n3:1")
+  const raftOf = (id: string) => Context.get(running.get(id)!.services, Raft.Raft)
+  return { cli, raftOf, restart, running, transport }
+})
+
+/** Adds a client of this version. */
+const makeCluster = Effect.gen(function*() {
+  const { cli, raftOf, restart, running, transport } = yield* makeNodes<Ledger, keyof typeof versions>(versions)
   const client = yield* Layer.build(Layer.provide(Replicated.client([Ledger], { members }), transport))
   const { AddInPlace, Set } = Context.get(client, Ledger)
 
@@ -57,8 +70,6 @@ const makeCluster = Effect.gen(function*() {
   const set = (name: string, amount: number) => Set({ name, amount })
   const add = (name: string, amount: number) => AddInPlace({ name, amount })
   yield* Effect.all([set("ann", 10), set("bob", -50), add("ann", 5)])
-  const cli = (...args: ReadonlyArray<string>) => runOver(transport, ...args, "--nodes", "n1=n1:1,n2=n2:1,n3=n3:1")
-  const raftOf = (id: string) => Context.get(running.get(id)!.services, Raft.Raft)
   return { add, cli, expect, raftOf, restart, set }
 })
 
@@ -123,6 +134,39 @@ it.effect.each([false, true])(
       yield* expect(6, "bob 0,dan 7,ann 15")
     }))
 )
+
+const oldProbes = await importProgram<{ Probes: typeof Probes }>("b69da1e", join(import.meta.dirname, "Probes.ts"))
+
+it.effect("the second seal waits for feature level 6, and earlier entries replay as they ran", () =>
+  run(Effect.gen(function*() {
+    // Each test starts with a new, seeded `Math.random`.
+    countDraws()
+    const layers = { released: oldProbes.Probes.layer, current: Probes.layer }
+    const { cli, raftOf, restart, running } = yield* makeNodes<Probes, "current">(layers)
+    const on = (id: string) => Context.get(running.get(id)!.services, Probes)
+    const roll = (version: keyof typeof layers) => Effect.forEach(ids, (id) => restart(id, version))
+    const results: Array<string> = []
+    const probe = Effect.fnUntraced(function*(expected: string) {
+      const { Cache, Draw, NullDate, Prototype } = on("n1")
+      yield* Effect.forEach([Prototype(), NullDate(), Draw(), Cache()], Effect.exit)
+      results.push(expected)
+      yield* Effect.sleep("5 seconds")
+      for (const id of ids) {
+        assert.strictEqual(yield* on(id).Seen(), results.join(" "), id)
+        assert.deepStrictEqual((yield* raftOf(id).status).alarms?.filter(({ kind }) => kind !== "command") ?? [], [])
+      }
+      // The other members replay their whole logs.
+      yield* raftOf("n3").snapshot
+    })
+    yield* probe("derived NaN lost")
+    yield* Effect.andThen(restart("n1", "current"), probe("derived NaN lost"))
+    yield* Effect.andThen(roll("current"), probe("derived NaN lost"))
+    yield* Effect.andThen(roll("released"), probe("derived NaN lost"))
+    yield* roll("current")
+    assert.strictEqual((yield* cli("finalize")).code, 0)
+    yield* probe("plain 0 cached")
+    yield* Effect.andThen(roll("current"), probe("plain 0 cached"))
+  })))
 
 it.live("a history that 0.12.0 has recorded replays without the seal", () =>
   Effect.gen(function*() {

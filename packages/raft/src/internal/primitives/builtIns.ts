@@ -32,7 +32,7 @@ const nodeModule = (name: string) => globals.process?.getBuiltinModule?.(`node:$
 
 /** What all copies of the package share. The realms of a process, such as Jest's test files, have one `node:crypto`. */
 interface Shared {
-  /** The owners whose methods are wrapped. */
+  /** The owners whose methods are wrapped, and the wrappers of `Math.random`, which tests often replace. */
   readonly wrapped: WeakSet<object>
   draws: number
 }
@@ -67,9 +67,10 @@ export const biased = <A>(isHigh: boolean, work: () => A): A =>
   using({ bias: { isHigh, remaining: biasedDraws } }, work)
 
 /** A proxy would slow down the hot loops of the whole process. */
-const wrapMathRandom = (math: object, counter: Shared): void => {
+const wrapMathRandom = (counter: Shared): void => {
   // oxlint-disable-next-line no-restricted-properties
   const real = Math.random
+  if (counter.wrapped.has(real)) return
   const random = () => {
     counter.draws++
     const { bias } = running
@@ -77,7 +78,8 @@ const wrapMathRandom = (math: object, counter: Shared): void => {
     const small = (1 + real()) / 2 ** 20
     return bias.isHigh ? 1 - small : small
   }
-  Reflect.defineProperty(math, "random", { value: Object.defineProperty(random, "name", { value: real.name }) })
+  counter.wrapped.add(random)
+  Reflect.defineProperty(Math, "random", { value: Object.defineProperty(random, "name", { value: real.name }) })
 }
 
 /** These wrappers only count. They never read, keep or change an argument or a result. */
@@ -107,7 +109,7 @@ const updateNamedImports = (): void => {
 /** Counts the calls of `Math.random`, and of the synchronous random functions of Web Crypto and `node:crypto`. */
 export const countDraws = (): void => {
   const counter = shared()
-  once(Math, "random", (math) => wrapMathRandom(math, counter))
+  wrapMathRandom(counter)
   once(globals.crypto, "getRandomValues", (owner) => wrapCrypto(owner, counter))
   once(nodeModule("crypto"), "randomBytes", (owner) => {
     wrapCrypto(owner, counter)

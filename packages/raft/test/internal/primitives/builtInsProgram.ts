@@ -4,9 +4,8 @@ import nodeCrypto, { getRandomValues, randomBytes, randomFillSync, randomInt, ra
 import { mock } from "node:test"
 import { setTimeout as namedTimeout } from "node:timers"
 import { promisify } from "node:util"
-
-type Clocks = typeof import("../../../src/internal/service/seal/entryClock.ts")
-type BuiltIns = typeof import("../../../src/internal/primitives/builtIns.ts")
+import type * as BuiltIns from "../../../src/internal/primitives/builtIns.ts"
+import type * as Clocks from "../../../src/internal/service/seal/entryClock.ts"
 
 const [, , setting] = process.argv
 const { Now } = Reflect.get(globalThis, "Temporal")
@@ -63,8 +62,8 @@ const instrument = (owner: object, name: string, onCall: () => void) => {
 }
 
 const load = async (copy = "") => {
-  const { EntryClock }: Clocks = await import(`../../../src/internal/service/seal/entryClock.ts${copy}`)
-  const builtIns: BuiltIns = await import(`../../../src/internal/primitives/builtIns.ts${copy}`)
+  const { EntryClock }: typeof Clocks = await import(`../../../src/internal/service/seal/entryClock.ts${copy}`)
+  const builtIns: typeof BuiltIns = await import(`../../../src/internal/primitives/builtIns.ts${copy}`)
   builtIns.countDraws()
   builtIns.followDate()
   return { clock: new EntryClock(), ...builtIns }

@@ -3,7 +3,8 @@
  * on one member only. Two runs that give different states do: such a command cannot have one result on all members, so
  * failing it splits no cluster that would have agreed.
  *
- * The verdict is replicated. It depends on the schema, the state and the entry, and on no timer, budget or cache.
+ * A correct handler passes on every member, however many runs it has. The bias gives all members the same verdict on a
+ * rare branch of `Math.random`. Values of `crypto` have no bias, so a choice among a few needs many runs.
  */
 import { biased } from "../../primitives/builtIns.ts"
 import type { HostedService } from "../definition/hostedService.ts"
@@ -19,11 +20,14 @@ export const dependsOnDraws = (
   service: HostedService,
   label: string,
   state: unknown,
-  handler: DryRun.Handler
+  handler: DryRun.Handler,
+  runs: number
 ): boolean => {
   const changeWith = (isHigh: boolean): number => {
     const loan = new Loan(service.described.state.ast, state, terms)
     return DryRun.run(service, label, loan, (lent) => biased(isHigh, () => handler(lent)))?.change ?? 0
   }
-  return changeWith(false) !== changeWith(true)
+  const first = changeWith(false)
+  for (let run = 1; run < runs; run++) if (changeWith(run % 2 === 1) !== first) return true
+  return false
 }
