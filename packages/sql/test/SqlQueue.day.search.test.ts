@@ -10,7 +10,7 @@ import { isComplete } from "../../../test/fixtures/completeRun.ts"
 
 const mails = PersistedQueue.make({ name: "mails", schema: Schema.String })
 
-const idleHours = isComplete ? 24 : 3
+const idleHours = isComplete ? 24 : 2
 
 it.effect("an idle cluster runs each hourly occurrence, writes little, and leaves the workers ready", () => {
   const hours: Array<number> = []

@@ -2,13 +2,17 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Layer, Random } from "effect"
 import { Locks, type Raft } from "effect-raft"
+import { ifComplete } from "../../../../test/fixtures/completeRun.ts"
 import * as Seeds from "../../../../test/fixtures/Seeds.ts"
 import * as WithoutNormalization from "../../../../test/fixtures/WithoutNormalization.ts"
 
 const nodeOf = (normalizes: boolean) => (options: Raft.Options) =>
   normalizes ? Locks.layer(options) : Layer.provide(Locks.layer(options), WithoutNormalization.layer)
 
-it.effect.each([{ normalizes: true }, { normalizes: false }, { normalizes: false, maxWait: 30 }])(
+it.effect.each<{ normalizes: boolean; maxWait?: number }>([{ normalizes: true }, ...ifComplete({ normalizes: false }), {
+  normalizes: false,
+  maxWait: 30
+}])(
   "overlapping try-locks keep a lock in use, and do not starve a waiter (%j)",
   ({ maxWait, normalizes }) =>
     TestCluster.scenario(

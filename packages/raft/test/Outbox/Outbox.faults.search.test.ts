@@ -137,7 +137,7 @@ const search = (seed: number) => {
   return TestCluster.scenario(layer, script, { seed, config })
 }
 
-it.effect.each([...Array.range(1, 2), ...ifComplete(...Array.range(3, 60))])(
+it.effect.each([...ifComplete(1), 2, ...ifComplete(...Array.range(3, 60))])(
   "no item is lost, each success is recorded once, and each group keeps its order, run %i",
   (run) => Effect.provide(search(1000 * Number(process.env["SEED"] ?? 0) + run), Logger.layer([]))
 )

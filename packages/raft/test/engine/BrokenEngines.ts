@@ -18,6 +18,8 @@ export interface Broken {
   readonly where: Configuration
   /** The expected violation. */
   readonly violation: RegExp
+  /** Only the complete run searches for such a bug. A quicker one must have the same `violation`. */
+  readonly isSlowToFind?: true
 }
 
 type Tagged<U extends { readonly _tag: string }, T extends U["_tag"]> = Extract<U, { readonly _tag: T }>
@@ -280,13 +282,15 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "ignores its lease promise when the leader is reported down",
     reduce: ignoresPromises,
     where: Configurations.leasesWithHints,
-    violation: /a read includes/
+    violation: /a read includes/,
+    isSlowToFind: true
   },
   {
     bug: "derives a lease from rounds that waived it",
     reduce: leasesFromWaivedRounds,
     where: Configurations.firstLeaseWithHints,
-    violation: /a read includes/
+    violation: /a read includes/,
+    isSlowToFind: true
   },
   { bug: "votes twice in a term", reduce: votesTwice, where: Configurations.election, violation: /vote|one leader/ },
   {
@@ -324,7 +328,8 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "commits entries from older terms by counting replicas",
     reduce: commitsOlderTerms,
     where: Configurations.olderTerms,
-    violation: /committed/
+    violation: /committed/,
+    isSlowToFind: true
   },
   {
     bug: "counts its own non-durable entries",
@@ -366,13 +371,15 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "starts its lease at the response",
     reduce: leasesFromResponse,
     where: Configurations.leases,
-    violation: /a read includes/
+    violation: /a read includes/,
+    isSlowToFind: true
   },
   {
     bug: "keeps its lease during a leadership transfer",
     reduce: leasesDuringTransfers,
     where: Configurations.leasesInTransfers,
-    violation: /a read includes/
+    violation: /a read includes/,
+    isSlowToFind: true
   },
   {
     bug: "changes the voters in one step",
@@ -420,7 +427,8 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "waits forever for the candidate it voted for",
     reduce: waitsForCandidateForever,
     where: Configurations.election,
-    violation: /liveness violated after healing/
+    violation: /liveness violated after healing/,
+    isSlowToFind: true
   },
   {
     bug: "never probes after a rejection",

@@ -70,7 +70,8 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "grants any vote as a witness",
     reduce: witnessVotesForAnyone,
     where: Configurations.witness,
-    violation: /committed/
+    violation: /committed/,
+    isSlowToFind: true
   },
   {
     bug: "elects the higher priority regardless of its log",
@@ -99,7 +100,8 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "ignores a known missing committed entry when voting",
     reduce: forgetsWhatItLacks,
     where: Configurations.tornDisk,
-    violation: /committed/
+    violation: /committed/,
+    isSlowToFind: true
   },
   {
     bug: "never resends acknowledged entries",

@@ -1,5 +1,6 @@
 import * as Script from "@effect-raft/testing/Script"
 import { assert, describe, it } from "@effect/vitest"
+import { isComplete } from "../../../../test/fixtures/completeRun.ts"
 import * as Notices from "../../../../test/model/configurations/notices.ts"
 import * as ModelCheck from "../../../../test/model/ModelCheck.ts"
 import * as ModelConfigurations from "../../../../test/model/ModelConfigurations.ts"
@@ -33,7 +34,7 @@ describe("an engine that", () => {
     ...BrokenEngines.engines,
     ...BrokenMembers.engines,
     ...BrokenSurvivors.engines
-  ]) {
+  ].filter(({ isSlowToFind }) => isComplete || !isSlowToFind)) {
     it(`${bug} is caught with a replayable counterexample`, () => {
       const { counterexample } = ModelCheck.check(where, { states: maxStatesPerBug, reduce })
       const script = counterexample?.script ?? ""

@@ -3,6 +3,7 @@ import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Schema, type Scope } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, RaftError, Replicated, ReplicatedRef } from "effect-raft"
+import { sampleOf } from "../../../../../test/fixtures/completeRun.ts"
 
 class Count extends ReplicatedRef.Service<Count>()("app/Count", { schema: Schema.Int, initial: 0 }) {}
 
@@ -32,8 +33,10 @@ const link = (roundTrip: number) =>
   )
 
 const sweep = (roundTrips: ReadonlyArray<number>, durations: ReadonlyArray<number>) =>
-  roundTrips.flatMap((roundTrip) =>
-    durations.flatMap((duration) => [false, true].map((flag) => [roundTrip, duration, flag] as const))
+  roundTrips.flatMap((roundTrip, row) =>
+    durations.flatMap((duration, column) =>
+      sampleOf([false, true], 2, row + column).map((flag) => [roundTrip, duration, flag] as const)
+    )
   )
 
 it.effect.each(sweep([0, 1000, 2400, 4500], [0, 4000, 11_000]))(

@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Log, Membership } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
+import { sampleOf } from "../../../../../test/fixtures/completeRun.ts"
 import { boundaryAt, chunksOf, entries, perform, snapshotOf, stateOf, textOf } from "../../LongWorkload.ts"
 import { optionsOn } from "../../recoveryChecks.ts"
 import { powerLoss, replaced, SimulatedDisk } from "../../SimulatedDisk.ts"
@@ -79,8 +80,8 @@ it.effect.each<[string, number, number, (storage: Opened) => Effect.Effect<void,
       yield* live(on(disk), (storage) => Effect.andThen(storage.write([write({})]), check(storage)))
 
       const repaired = write({ hardState: { term: 3, votedFor: undefined }, isRepaired: true })
-      for (const state of disk.history) {
-        for (const kept of [0, 1, 2, 3]) {
+      for (const [step, state] of disk.history.entries()) {
+        for (const kept of sampleOf([0, 1, 2, 3], 2, step)) {
           const again = new SimulatedDisk(
             powerLoss(state, { keepsSector: () => kept > 1, keepsName: () => kept % 2 > 0 })
           )

@@ -5,6 +5,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
 import { member, seeded } from "../../../../../../test/fixtures/TestNodes.ts"
 import { CopyMarks } from "../../../../src/internal/checks/divergence/copyMarks.ts"
 import * as FakePart from "../../parts/FakePart.ts"
@@ -42,7 +43,7 @@ const table = ["three voters", "two voters", "a witness", "a learner"].flatMap((
   )
 )
 
-it.effect.each(table)(
+it.effect.each(sampleOf(table, 5))(
   "a copy is confirmed: %j",
   ({ cause, forwards, isLone, isSampled, next, shape }) =>
     seeded(Effect.gen(function*() {

@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Random } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { TestClock } from "effect/testing"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import { member, seeded } from "../../../../../../test/fixtures/TestNodes.ts"
 import * as FakePart from "../../parts/FakePart.ts"
 import * as MixedCluster from "../../parts/MixedCluster.ts"
@@ -142,7 +143,7 @@ it.effect("a scan that outlasts the request timeout does not keep the part busy"
   })))
 
 const firstSeed = Number(process.env["SEED"] ?? 0) * 1000
-const seeds = Array.from({ length: process.env["SEED"] === undefined ? 12 : 100 }, (_, i) => firstSeed + i)
+const seeds = Array.from({ length: Seeds.amount(12, 100, 4) }, (_, i) => firstSeed + i)
 
 const isWrong = ({ content }: FakePart.FakeDisk) => JSON.stringify(content).includes("wrong")
 

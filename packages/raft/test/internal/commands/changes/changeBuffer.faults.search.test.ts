@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Random, Schema, Stream } from "effect"
 import type * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
+import { ifComplete } from "../../../../../../test/fixtures/completeRun.ts"
 import * as TypedCluster from "../../../clusters/TypedCluster.ts"
 
 /** Counts its commands, so that the replies reveal their order. */
@@ -67,7 +68,10 @@ const follow = Effect.fnUntraced(function*() {
 describe("a consumer that switches nodes while nodes restart", () => {
   it.effect("is notified of every gap", () =>
     Effect.gen(function*() {
-      const runs = yield* Effect.forEach([2, 3, 4], (seed) => Effect.scoped(Random.withSeed(follow(), `news ${seed}`)))
+      const runs = yield* Effect.forEach(
+        [2, ...ifComplete(3, 4)],
+        (seed) => Effect.scoped(Random.withSeed(follow(), `news ${seed}`))
+      )
       for (const { received } of runs) assert.isAbove(received, 200)
       assert.isTrue(runs.some(({ missed }) => missed > 0))
     }).pipe(Effect.provide(RunningClock.layer)))

@@ -203,7 +203,7 @@ it.effect.each(Seeds.keeping([4, 9], Seeds.several(20, 100, 0)))(
   (seed) => run(seed, false)
 )
 
-it.effect.each(Seeds.several(10, 100, 2))(
+it.effect.each(Seeds.several(10, 100))(
   "members agree and serve after a dueVersion is deployed and rolled back with a member down: seed %d",
   (seed) => run(seed, true)
 )

@@ -1,11 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
 import * as Releases from "./Releases.ts"
 
 const additions = [["A", "B"], ["#words", "A"], ["words", "A"], ["A", "#words"], ["A", "words"]] as const
 
 describe.each([[1, false], [2, true]])("feature level %i, snapshots: %s", (featureLevel, hasSnapshots) => {
-  it.effect.each(additions)(
+  it.effect.each(sampleOf(additions, 2, Number(hasSnapshots)))(
     "an unused service can be rolled back and added again: %s",
     ([kept, added]) =>
       Effect.gen(function*() {
@@ -25,17 +26,20 @@ describe.each([[1, false], [2, true]])("feature level %i, snapshots: %s", (featu
       })
   )
 
-  it.effect.each(additions)("a node without a used service stops: %s", ([kept, added]) =>
-    Effect.gen(function*() {
-      const cluster = yield* Releases.make(`${kept} ${added}`, 3, { featureLevel })
-      for (const name of [kept, added]) yield* cluster.use("n1", name)
-      if (hasSnapshots) yield* cluster.snapshot
-      yield* cluster.restart("n3", kept)
-      yield* Effect.flip(cluster.use("n3", kept))
-      assert.match(yield* cluster.reasonsOf("n3"), /(app\/[AB]|test\/Words|typed service).* does not run/)
-      yield* cluster.restart("n3", `${kept} ${added}`)
-      assert.strictEqual(yield* cluster.use("n3", added), 2)
-    }))
+  it.effect.each(sampleOf(additions, 2, Number(!hasSnapshots)))(
+    "a node without a used service stops: %s",
+    ([kept, added]) =>
+      Effect.gen(function*() {
+        const cluster = yield* Releases.make(`${kept} ${added}`, 3, { featureLevel })
+        for (const name of [kept, added]) yield* cluster.use("n1", name)
+        if (hasSnapshots) yield* cluster.snapshot
+        yield* cluster.restart("n3", kept)
+        yield* Effect.flip(cluster.use("n3", kept))
+        assert.match(yield* cluster.reasonsOf("n3"), /(app\/[AB]|test\/Words|typed service).* does not run/)
+        yield* cluster.restart("n3", `${kept} ${added}`)
+        assert.strictEqual(yield* cluster.use("n3", added), 2)
+      })
+  )
 })
 
 it.effect.each([false, true])(

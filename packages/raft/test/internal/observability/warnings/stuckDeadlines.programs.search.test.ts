@@ -6,6 +6,7 @@ import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Metric, Schema } from "effect"
 import { Raft, Table } from "effect-raft"
+import { ifComplete } from "../../../../../../test/fixtures/completeRun.ts"
 import * as Logs from "../../../../../../test/fixtures/Logs.ts"
 import { Client, custom, type Program, type Step, typed } from "../../../fixtures/DeadlinePrograms.ts"
 
@@ -140,11 +141,22 @@ const correct: ReadonlyArray<Row> = [
     caughtUp: 30
   },
   { name: "each request is due at once", program: typed(Queue, expiring), requestEvery: 500, caughtUp: 310 },
-  { name: "each custom request is due at once", program: custom(expiring), requestEvery: 500, caughtUp: 310 }
+  ...ifComplete<Row>({
+    name: "each custom request is due at once",
+    program: custom(expiring),
+    requestEvery: 500,
+    caughtUp: 310
+  })
 ]
 
 const faulty: ReadonlyArray<Row> = [
-  { name: "onDue moves a row to now", program: typed(Queue, stamping), pace: "full", alarm: behind("onDue") },
+  // In "more rows stay due than the limit", `onDue` moves rows to now too.
+  ...ifComplete<Row>({
+    name: "onDue moves a row to now",
+    program: typed(Queue, stamping),
+    pace: "full",
+    alarm: behind("onDue")
+  }),
   {
     name: "more rows stay due than the limit",
     program: auctions(12, "all", true),

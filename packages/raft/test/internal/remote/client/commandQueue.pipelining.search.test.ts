@@ -37,7 +37,7 @@ const expectInOrder = <E>(add: Effect.Effect<number, E>) =>
     Effect.map((replies) => assert.deepStrictEqual(replies, totals))
   )
 
-const seeds = Array.from({ length: Seeds.amount(4, 100) }, (_, index) => Seeds.first + index)
+const seeds = Seeds.several(4, 100, 2)
 
 it.effect.each(seeds)(
   "commands apply once and in order despite network faults and a crash: seed %i",

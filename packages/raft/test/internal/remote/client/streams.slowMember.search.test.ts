@@ -4,6 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Logger, Schema, Stream } from "effect"
 import { Locks, Outbox, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
+import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
 
 const commands = { Add: Replicated.command({}) }
 const query = Replicated.query({ success: Schema.Int })
@@ -179,7 +180,7 @@ it.effect.each(olderVersions)(
     )
 )
 
-it.effect.each(olderVersions.flatMap((each) => members.map(({ id }) => ({ ...each, kept: id }))))(
+it.effect.each(sampleOf(olderVersions.flatMap((each) => members.map(({ id }) => ({ ...each, kept: id }))), 2))(
   "an open watch continues without a duplicate when every member but $kept $fault",
   ({ kept, older }) =>
     withRollback(

@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { HashMap, HashSet, Option, Schema } from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
 import { SeededRandom } from "../../../../../../test/fixtures/SeededRandom.ts"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import * as Codecs from "../../../../src/internal/service/format/codecs.ts"
 import * as StateMigrations from "../../../../src/internal/service/format/stateMigrations.ts"
 import * as ChunkPlan from "../../../../src/internal/state/snapshot/chunkPlan.ts"
@@ -179,7 +180,7 @@ describe("a state that is decoded in chunks", () => {
     }
     const characters = `[]{},:"\\ 0-1nul`
     let rejected = 0
-    for (let iteration = 0; iteration < 1500; iteration++) {
+    for (let iteration = 0; iteration < Seeds.amount(1500, 1500, 750); iteration++) {
       const at = random.between(0, valid.length)
       const character = random.pick([...characters])
       const text = valid.slice(0, at) + character + valid.slice(at + (random.happens() ? 1 : 0))

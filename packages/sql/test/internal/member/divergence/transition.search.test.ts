@@ -11,7 +11,7 @@ const cases = shapes.flatMap((ids, shape) =>
   [0, 0.05, 1].map((differing, at) => ({ ids, differing, isShared: (shape + at) % 2 === 1 }))
 )
 
-it.effect.each(sampleOf(cases, 2))(
+it.effect.each(sampleOf(cases, 5))(
   "every acknowledged result stays: %j",
   ({ differing, ids, isShared }) =>
     inVirtualTime(Effect.gen(function*() {

@@ -75,7 +75,7 @@ describe.each(seeds)("with seed %i", (seed) => {
     scenario(Effect.fnUntraced(function*(cluster, backends) {
       const closingClient: Run = (effect) => Effect.provide(effect, Layer.orDie(remote(cluster)), { local: true })
       for (const [index, on] of [...backends, closingClient].entries()) {
-        for (let at = 0; at < 600; at += yield* Random.nextIntBetween(1, 30)) {
+        for (let at = 0; at < 600; at += yield* Random.nextIntBetween(1, Seeds.amount(30, 30, 90))) {
           yield* on(Effect.timeoutOption(reserved(), at))
           yield* Effect.sleep(300)
           assert.isBelow(yield* millisOf(cluster.leader.run(increment)), 1000, `backend ${index} at ${at} ms`)

@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Option } from "effect"
 import { Raft } from "effect-raft"
+import { ifComplete } from "../../../../../../test/fixtures/completeRun.ts"
 import { inVirtualTime, makeCluster } from "./mixedCluster.ts"
 
 const differing = "INSERT INTO t VALUES (NULL, digits() || ? || 'secret')"
@@ -20,7 +21,7 @@ const setUp = Effect.fnUntraced(function*(isShared = false) {
   return { ...cluster, isReadyWithin, load, restart, write }
 })
 
-it.effect.each([false, true])(
+it.effect.each([false, ...ifComplete(true)])(
   "the first upgraded member is never ready while writes differ, and is after a rollback (shared: %s)",
   (isShared) =>
     inVirtualTime(Effect.gen(function*() {

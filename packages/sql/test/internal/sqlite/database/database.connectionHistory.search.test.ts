@@ -91,7 +91,7 @@ it.each([
   ["ordinary tables", schema, statements],
   ["virtual tables", [...schema, ...virtualTables], [...statements, ...searching, ...searching]]
 ])("a used and a new connection give the same replies on %s", (_, setup, pool) => {
-  for (const seed of Seeds.several(8, 100, 3)) for (const version of [2, 4] as const) run(seed, version, setup, pool)
+  for (const seed of Seeds.several(8, 100)) for (const version of [2, 4] as const) run(seed, version, setup, pool)
 })
 
 it("a stream that is the first to use an R*Tree table returns all its rows", () => {

@@ -1,6 +1,7 @@
 /** The row hash is a sum, so a table's ranges must add up to the hash of one full scan. */
 import { assert, describe, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
+import { sampleOf } from "../../../../../../test/fixtures/completeRun.ts"
 import type { SqliteConnection } from "../../../../src/internal/sqlite/connection/sqliteConnection.ts"
 import { Executor } from "../../../../src/internal/sqlite/database/executor.ts"
 import { contentsOf, RowHash } from "../../../../src/internal/sqlite/hashes/rowHash.ts"
@@ -28,7 +29,9 @@ const rangesOf = (connection: SqliteConnection, maxKeyBytes = 100) => {
   return count
 }
 
-describe.each(["UTF-8", "UTF-16le", "UTF-16be"])("in %s", (encoding) => {
+const encodings = ["UTF-8", "UTF-16le", "UTF-16be"]
+
+describe.each(encodings)("in %s", (encoding) => {
   const open = (sql: string) => {
     const database = new DatabaseSync(":memory:")
     database.exec(`PRAGMA encoding = '${encoding}'; ${sql}; ANALYZE`)
@@ -37,7 +40,7 @@ describe.each(["UTF-8", "UTF-16le", "UTF-16be"])("in %s", (encoding) => {
     return connection
   }
 
-  it.each([
+  const definitions = [
     "TABLE t (a, b)",
     "TABLE t (_ROWID_, rowid)",
     "TABLE t (x, k0, PRIMARY KEY (k0, x)) WITHOUT ROWID",
@@ -47,7 +50,9 @@ describe.each(["UTF-8", "UTF-16le", "UTF-16be"])("in %s", (encoding) => {
     "TABLE t (a, b, PRIMARY KEY (a COLLATE NOCASE, a DESC, b)) WITHOUT ROWID",
     "VIRTUAL TABLE t USING fts5 (a, b)",
     "VIRTUAL TABLE t USING fts4 (a, b)"
-  ])("each row of %s can end a range", (definition) => {
+  ]
+
+  it.each(sampleOf(definitions, 3, encodings.indexOf(encoding)))("each row of %s can end a range", (definition) => {
     const connection = open(`CREATE ${definition}; ${pairs}`)
     assert.strictEqual(rangesOf(connection), connection.rowsOf("SELECT 1 FROM t").length + 1)
   })

@@ -20,6 +20,7 @@ import { Storage } from "effect-raft/Storage"
 import { inspect, isDeepStrictEqual } from "node:util"
 import * as Logs from "../../../../../../../test/fixtures/Logs.ts"
 import { SeededRandom } from "../../../../../../../test/fixtures/SeededRandom.ts"
+import * as Seeds from "../../../../../../../test/fixtures/Seeds.ts"
 import { settle } from "../../../../../../../test/fixtures/VirtualTime.ts"
 import * as EventSourceWatch from "../../../../../src/internal/hosting/eventSourceWatch.ts"
 import * as Client from "../../../../../src/internal/remote/client/remoteClient.ts"
@@ -260,14 +261,14 @@ describe("a union whose members share a JSON value", () => {
 })
 
 describe("a value of an overlapping union arrives whole, or the operation fails", () => {
-  it.effect("between a node and its clients", () => holds(25, 0.4, exchange))
+  it.effect("between a node and its clients", () => holds(Seeds.amount(25, 25, 12), 0.4, exchange))
 
-  it.effect("as the state after a command", () => holds(25, 0.4, (each) => store(each, false)))
+  it.effect("as the state after a command", () => holds(Seeds.amount(25, 25, 12), 0.4, (each) => store(each, false)))
 
-  it.effect("as an initial state", () => holds(25, 0.4, (each) => store(each, true)))
+  it.effect("as an initial state", () => holds(Seeds.amount(25, 25, 12), 0.4, (each) => store(each, true)))
 
   it.effect("in a ReplicatedRef", () =>
-    holds(20, 0.3, ({ schema, sent }) => {
+    holds(Seeds.amount(20, 20, 10), 0.3, ({ schema, sent }) => {
       class Ref extends ReplicatedRef.Service<Ref>()("test/Ref", { schema: Schema.NullOr(schema), initial: null }) {}
       return Effect.flatMap(start(Ref.layer), (context) => {
         const ref = Context.get(context, Ref)
@@ -280,7 +281,7 @@ describe("a value of an overlapping union arrives whole, or the operation fails"
     }))
 
   it.effect("in migrations, snapshots of another version, and histories", () =>
-    holds(120, 0.4, ({ declared, schema, sent }) => {
+    holds(Seeds.amount(120, 120, 40), 0.4, ({ declared, schema, sent }) => {
       const state = Schema.NullOr(schema)
       const json = Effect.sync(() => LosslessCodec.make(schema).encode(declared))
       let input: unknown

@@ -144,12 +144,16 @@ const run = (seed: number, options: string, mayBreak: boolean): void => {
   for (const { database } of [busy, restarted, batching]) database.close()
 }
 
-it.each([
+const contents = [
   "content = notes, content_rowid = id",
   "content = texts, content_rowid = id, prefix = 2, columnsize = 0",
   "content = notes, detail = none",
   "content = ''",
   "content = '', contentless_delete = 1"
-])("members agree with each other and with plain SQLite: %s", (options) => {
-  for (const seed of sampleOf(Seeds.several(3, 20, 3), 2)) run(seed, options, seed % 3 > 0)
+]
+
+it.each(contents)("members agree with each other and with plain SQLite: %s", (options) => {
+  for (const seed of sampleOf(Seeds.several(3, 20, 3), 3, contents.indexOf(options) + 2)) {
+    run(seed, options, seed % 3 > 0)
+  }
 })
