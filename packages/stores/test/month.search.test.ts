@@ -2,12 +2,12 @@
  * A steady workload does not leak: the state is no larger after a month than after a day. Without `SEED`, the test
  * simulates five days.
  */
-import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { Locks, MemoryNetwork, MemoryStorage, Raft, RaftConfig, Replicated } from "effect-raft"
 import { Persistable, PersistedCache, PersistedQueue, Persistence, RateLimiter } from "effect/persistence"
 import * as Seeds from "../../../test/fixtures/Seeds.ts"
+import { overDays } from "../../../test/fixtures/VirtualTime.ts"
 import * as Stores from "../src/index.ts"
 
 const disk = MemoryStorage.makeDisk()
@@ -31,8 +31,7 @@ const node = Replicated.node([...Stores.services, Locks.layer], {
 )
 const stores = Layer.mergeAll(PersistedQueue.layer, RateLimiter.layer, Persistence.layer).pipe(
   Layer.provideMerge(Stores.layerStores()),
-  Layer.provideMerge(node),
-  Layer.provideMerge(RunningClock.layer)
+  Layer.provideMerge(node)
 )
 
 class Weather extends Persistable.Class<{ payload: { readonly time: number } }>()("Weather", {
@@ -72,4 +71,4 @@ it.effect("members use no more memory after weeks of steady work than after the 
     const last = yield* days(Seeds.amount(4, 29, 1))
     assert.strictEqual(sent.length, time)
     assert.isBelow(last, first + 100, "some numbers have more digits")
-  }).pipe(Effect.scoped, Effect.provide(stores)))
+  }).pipe(Effect.scoped, Effect.provide(stores), overDays))

@@ -88,7 +88,7 @@ describe("the fast path", () => {
   it("matches the rules in a healthy cluster", ({ task }) => {
     const comparison = new Comparison()
     let committed = 0
-    const clusters = Seeds.amount(25, 150)
+    const clusters = Seeds.amount(25, 150, 8)
     for (let i = 0; i < clusters; i++) {
       committed += BusyCluster.run(Seeds.first + i, 2000, comparison.check)
     }

@@ -4,6 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import { RaftError } from "effect-raft"
 import { RunnerAddress, RunnerStorage, ShardId } from "effect/cluster"
+import { sampleOf } from "../../../../test/fixtures/completeRun.ts"
 import * as ClusterLayer from "../../src/internal/cluster/layer.ts"
 import { Mailboxes } from "../../src/internal/cluster/service/mailboxesService.ts"
 import { Queues } from "../../src/internal/queue/queuesService.ts"
@@ -27,7 +28,7 @@ const cases = [1000, 8000].flatMap((lease) =>
   )
 )
 
-it.effect.each(cases)(
+it.effect.each(sampleOf(cases, 3))(
   "an element runs once with lease %i, latency %i, handler duration %i and %i fast workers",
   ([lease, latency, duration, rivals]) =>
     Effect.gen(function*() {

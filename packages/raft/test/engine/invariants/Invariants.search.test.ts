@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, type Input, Invariants, Log, type Message, type Output, type State } from "effect-raft/engine"
+import { sampleOf } from "../../../../../test/fixtures/completeRun.ts"
 import { SeededRandom } from "../../../../../test/fixtures/SeededRandom.ts"
 import { append, timer } from "../../fixtures/Nodes.ts"
 import { brokenStates, brokenSteps, candidate, follower, implied, leader, write } from "../BrokenSteps.ts"
@@ -94,7 +95,7 @@ describe("the invariants", () => {
   it("detect every violation although the quick check passes most steps", () => {
     const steps = walked(4)
     const random = new SeededRandom(1)
-    const undetected = steps.flatMap(({ after, before, inputs, outputs }) =>
+    const undetected = sampleOf(steps, 3).flatMap(({ after, before, inputs, outputs }) =>
       exchanged(after, random.pick(steps).after).flatMap((wrong) => [
         ...missed({ before, inputs, after: wrong, outputs }),
         ...missed({ before: after, inputs: [], after: wrong, outputs: [written(wrong)] })

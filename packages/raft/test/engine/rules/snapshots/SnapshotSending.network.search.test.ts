@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Chance, Engine, type Input, type Message, type Output, type State } from "effect-raft/engine"
+import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
 import { leading, node } from "../../../fixtures/Nodes.ts"
 
 const chunkBytes = 100
@@ -150,10 +151,12 @@ describe("a snapshot transfer", () => {
     assert.isTrue(world.isInstalled)
   })
 
-  it("completes despite loss, duplication, reordering, a slow disk and restarts, in 300 simulations", () => {
+  const runs = Seeds.amount(300, 300, 100)
+
+  it(`completes despite loss, duplication, reordering, a slow disk and restarts, in ${runs} simulations`, () => {
     let sent = 0
     let arrivedEarly = 0
-    for (let seed = 0; seed < 300; seed++) {
+    for (let seed = 0; seed < runs; seed++) {
       const world = setUp(seed * 7919)
       for (let happened = 0; happened < 800 && !hasArrived(world); happened++) injectFault(world)
       if (hasArrived(world)) arrivedEarly++
@@ -162,8 +165,8 @@ describe("a snapshot transfer", () => {
       sent += world.chunksSent
     }
     // The faults must block the transfer in some simulations, but not in all.
-    assert.isAbove(arrivedEarly, 30)
-    assert.isBelow(arrivedEarly, 270)
-    assert.isBelow(sent / 300, 6 * chunks)
+    assert.isAbove(arrivedEarly, 0.1 * runs)
+    assert.isBelow(arrivedEarly, 0.9 * runs)
+    assert.isBelow(sent / runs, 6 * chunks)
   })
 })

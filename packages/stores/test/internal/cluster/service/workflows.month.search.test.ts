@@ -2,13 +2,13 @@
  * A month of steady work, or a few days without `SEED`. The cluster stores no more at the end than after the first
  * days.
  */
-import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Cron, Effect, Layer, Schema } from "effect"
 import { MemoryNetwork, MemoryStorage, RaftConfig, Replicated } from "effect-raft"
 import { ClusterCron, ClusterWorkflowEngine, RunnerHealth, Runners, Sharding, ShardingConfig } from "effect/cluster"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import * as Seeds from "../../../../../../test/fixtures/Seeds.ts"
+import { overDays } from "../../../../../../test/fixtures/VirtualTime.ts"
 import * as Stores from "../../../../src/index.ts"
 import { Mailboxes } from "../../../../src/internal/cluster/service/mailboxesService.ts"
 
@@ -54,8 +54,7 @@ const layer = Layer.merge(holidays, report).pipe(
   Layer.provideMerge(node),
   Layer.provide([Layer.fresh(MemoryStorage.layer), MemoryNetwork.layerTransport]),
   Layer.provide(Layer.fresh(MemoryNetwork.layer())),
-  Layer.provide([config, RaftConfig.layer({ heartbeatInterval: 600_000, electionTimeout: 1_800_000 })]),
-  Layer.provideMerge(RunningClock.layer)
+  Layer.provide([config, RaftConfig.layer({ heartbeatInterval: 600_000, electionTimeout: 1_800_000 })])
 )
 
 it.effect("weeks of workflows with timers and of cron jobs do not grow the state", () =>
@@ -75,4 +74,4 @@ it.effect("weeks of workflows with timers and of cron jobs do not grow the state
       threeDays
     )
     assert.isAtMost(Math.max(...others), first)
-  }).pipe(Effect.provide(layer)))
+  }).pipe(Effect.provide(layer), overDays))
