@@ -75,6 +75,14 @@ export const seal: ReadonlyArray<Row> = [
     test: "packages/raft/test/internal/service/seal/trials.test.ts"
   },
   {
+    name: "changed-loan-is-admitted",
+    file: "raft/repetition.ts",
+    find: "if (changedPart !== undefined) throw Refusals.changesInPlace(label, changedPart)",
+    replace: "",
+    removes: "refuses a command whose write a frozen state would drop",
+    test: "packages/raft/test/internal/service/seal/loan.test.ts"
+  },
+  {
     name: "remote-command-is-not-tried",
     file: "raft/commandHandler.ts",
     find: "target.part === undefined ? admission.refusalOf(text) : undefined",

@@ -9,8 +9,8 @@
 import { biased } from "../../primitives/builtIns.ts"
 import type { HostedService } from "../definition/hostedService.ts"
 import * as DryRun from "./dryRun.ts"
-import type { Terms } from "./loan/ledger.ts"
 import { Loan } from "./loan/loan.ts"
+import type { Terms } from "./loan/tracker.ts"
 
 /** The schema decides what is copied, because members differ in what they know about the mutable parts of a state. */
 const terms: Terms = { allowance: Number.POSITIVE_INFINITY, frozen: "bySchema", onlyProtects: true }

@@ -6,7 +6,7 @@
 /** Only the start of a large payload is searched. */
 const maxLength = 16 * 1024
 
-/** A key counts as new until a trial has been conclusive, but at most this many times. A member's state may be stale. */
+/** A key counts as new until a trial is conclusive, at most this many times. A member's state may be stale. */
 const maxAttempts = 16
 
 const quote = 34

@@ -4,8 +4,8 @@ import { delta } from "../../state/delta/stateDelta.ts"
 import type { HostedService } from "../definition/hostedService.ts"
 import * as DryRun from "./dryRun.ts"
 import type { EntryClock } from "./entryClock.ts"
-import type { Terms } from "./loan/ledger.ts"
 import { Loan } from "./loan/loan.ts"
+import type { Terms } from "./loan/tracker.ts"
 import * as Refusals from "./refusals.ts"
 
 /** What all runs of one trial have in common. */

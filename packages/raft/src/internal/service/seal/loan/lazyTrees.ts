@@ -11,19 +11,19 @@ import type { Key } from "../../../sortedMap/keyOrder.ts"
 import { SortedMap } from "../../../sortedMap/sortedMap.ts"
 import { hashTrees } from "../../../state/normalize/collectionDiff.ts"
 import { Table } from "../../../table/table.ts"
-import type { Ledger } from "./ledger.ts"
+import type { Tracker } from "./tracker.ts"
 
 type Rows = Node<Key, unknown>
 type Hashed = HashMap.HashMap<unknown, unknown>
 export type LendEntry = (entry: readonly [unknown, unknown]) => readonly [unknown, unknown]
 
 /** An update of a tree starts with `slice()`, whose result is lazy too, and shares the copies. */
-const lazily = <A>(parts: ReadonlyArray<A>, ledger: Ledger, lend: (part: object) => object): ReadonlyArray<A> => {
+const lazily = <A>(parts: ReadonlyArray<A>, tracker: Tracker, lend: (part: object) => object): ReadonlyArray<A> => {
   const originals = [...parts]
   const copies: Array<object | undefined> = []
   const read = (cells: Array<unknown>, at: number): unknown => {
     const cell = cells[at]
-    const copy = cell === originals[at] ? copies[at] ??= ledger.onRead(cell, lend) : undefined
+    const copy = cell === originals[at] ? copies[at] ??= tracker.onRead(cell, lend) : undefined
     return copy === undefined ? cell : cells[at] = copy
   }
   const traps: ProxyHandler<Array<A>> = {
@@ -45,11 +45,11 @@ const lazily = <A>(parts: ReadonlyArray<A>, ledger: Ledger, lend: (part: object)
   return new Proxy(originals.slice(), traps)
 }
 
-export const ofSorted = (map: SortedMap<Key, unknown>, ledger: Ledger, lendRow: (row: object) => object): object => {
+export const ofSorted = (map: SortedMap<Key, unknown>, tracker: Tracker, lendRow: (row: object) => object): object => {
   const ofNode = (node: Rows): Rows =>
     isBranch(node)
-      ? new Branch(node.keys, lazily(node.children, ledger, (child) => ofNode(Object(child))), node.size)
-      : new Leaf(node.keys, lazily(node.values, ledger, lendRow), Leaf.checksumsOf(node))
+      ? new Branch(node.keys, lazily(node.children, tracker, (child) => ofNode(Object(child))), node.size)
+      : new Leaf(node.keys, lazily(node.values, tracker, lendRow), Leaf.checksumsOf(node))
   const copy = map instanceof Table ? Table.withEqualRows(map, ofNode) : new SortedMap(ofNode(map.root))
   const valid = SortedMap.validVersionOf(map)
   if (valid?.root === map.root) SortedMap.markValid(copy, valid.parser)
@@ -64,10 +64,10 @@ interface HashNode {
   readonly value?: unknown
 }
 
-export const ofHashed = (map: Hashed, ledger: Ledger, lendEntry: LendEntry): Hashed => {
+export const ofHashed = (map: Hashed, tracker: Tracker, lendEntry: LendEntry): Hashed => {
   if (!holds(hashTrees)) return HashMap.fromIterable(Array.from(map, lendEntry))
   const ofNode = (node: HashNode): object => {
-    if (node.children !== undefined) return changed(node, { children: lazily(node.children, ledger, ofNode) })
+    if (node.children !== undefined) return changed(node, { children: lazily(node.children, tracker, ofNode) })
     if (node.entries !== undefined) return changed(node, { entries: node.entries.map(lendEntry) })
     if (!("key" in node)) return node
     const [key, value] = lendEntry([node.key, node.value])

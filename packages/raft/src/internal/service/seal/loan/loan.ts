@@ -4,32 +4,32 @@
  */
 import type * as SchemaAST from "effect/SchemaAST"
 import { lent } from "./copies.ts"
-import { Ledger, type Terms } from "./ledger.ts"
 import { lenderOf } from "./lenders.ts"
+import { type Terms, Tracker } from "./tracker.ts"
 
 export class Loan {
   readonly state: unknown
-  readonly #ledger: Ledger
+  readonly #tracker: Tracker
 
   /** May throw `Overdrawn`. */
   constructor(ast: SchemaAST.AST, state: unknown, terms: Terms) {
-    this.#ledger = new Ledger(terms)
-    this.state = lent(lenderOf(ast), state, this.#ledger)
+    this.#tracker = new Tracker(terms)
+    this.state = lent(lenderOf(ast), state, this.#tracker)
   }
 
   /** Calls a handler with the lent state. */
   run<A>(handler: (state: unknown) => A): A {
-    return this.#ledger.open(() => handler(this.state))
+    return this.#tracker.open(() => handler(this.state))
   }
 
   /** Throws what has prevented the copy of a row, such as `Overdrawn`. The handler's outcome then means nothing. */
   assertSound(): void {
-    const { failure } = this.#ledger
+    const { failure } = this.#tracker
     if (failure !== undefined) throw failure.error
   }
 
   /** Describes a part of the lent state that a handler has changed, if there is one. */
   findChange(): string | undefined {
-    return this.#ledger.findChange()
+    return this.#tracker.findChange()
   }
 }

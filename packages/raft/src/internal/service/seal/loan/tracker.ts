@@ -1,4 +1,4 @@
-/** Keeps the books of one loan: how much it may still copy, and whether its copies are intact. */
+/** Tracks one loan: how much it may still copy, and whether its copies are intact. */
 import { isObject } from "../../../schema/ast/shape.ts"
 
 export interface Terms {
@@ -16,7 +16,7 @@ export class Overdrawn extends Error {}
 /** Describes the part of a copy that has changed, if any. */
 export type Check = () => string | undefined
 
-export class Ledger {
+export class Tracker {
   /** What has made a copy fail. It is kept here, because a handler that reads a row may catch it. */
   failure: { readonly error: unknown } | undefined
   readonly #terms: Terms
