@@ -31,8 +31,13 @@ const optionsOf = (name: string, events: ReadonlyArray<Events.Name>): Routine.Op
   limitMillis: 300_000
 })
 
-/** A deploy includes a rolling restart, `node` needs another runtime, and other tests cover the last two. */
-const onlyInCompleteRun = new Set<Events.Name>(["restart", "node", "rebundle", "kill"])
+/** Three rolling restarts remain, so that some shutdown meets a running job of each kind. */
+const onlyInCompleteRun = new Set<Events.Name>([
+  // `node` needs another runtime, and other tests cover the last two.
+  ...["node", "rebundle", "kill"] as const,
+  // `rolling.compat.test.ts` runs these under load.
+  ...["upgrade", "finalize", "backup", "compare"] as const
+])
 
 const names = Events.names.filter((name) => isComplete || !onlyInCompleteRun.has(name))
 
