@@ -26,7 +26,7 @@ const globals: {
   readonly crypto?: object
   readonly process?: { readonly getBuiltinModule?: (id: string) => Readonly<Record<string, unknown>> | undefined }
   readonly Temporal?: TemporalApi
-} = globalThis
+} = Object(globalThis)
 
 const nodeModule = (name: string) => globals.process?.getBuiltinModule?.(`node:${name}`)
 
@@ -46,7 +46,7 @@ const shared = (): Shared =>
     () => ({ wrapped: new WeakSet(), draws: 0 })
   )
 
-/** Calls `wrapAll` once for the object that owns the method. Fake timers put an heir in the place of a prototype. */
+/** Calls `wrapAll` once for the object that owns the method. A prototype of fake timers only inherits it. */
 const once = (object: object | null | undefined, method: string, wrapAll: (owner: object) => void): void => {
   if (object === undefined || object === null || shared().wrapped.has(object)) return
   if (!Object.hasOwn(object, method)) return once(Reflect.getPrototypeOf(object), method, wrapAll)
@@ -156,9 +156,10 @@ const wrapDateTimeFormat = (prototype: object): void => {
   wrap(prototype, "formatToParts", withDate)
   // `format` is a getter, which always returns the same bound function for one formatter.
   const getter = Reflect.getOwnPropertyDescriptor(prototype, "format")?.get
-  const wrappers = new WeakMap<Method, Method>()
+  const wrappers = new WeakMap<object, unknown>()
   const apply: Around = (real, self, args) => {
-    const bound: Method = Reflect.apply(real, self, args)
+    const bound = Reflect.apply(real, self, args)
+    if (typeof bound !== "function") return bound
     if (!wrappers.has(bound)) wrappers.set(bound, new Proxy(bound, { apply: withDate }))
     return wrappers.get(bound)
   }
@@ -214,7 +215,7 @@ const currentStandIns = (): StandIns => {
 
 /**
  * Makes `Date.now` ask `Inputs.readDate` during synchronous work, unless the runtime has frozen its built-ins.
- * `new Date()` needs `replacesClass`, which misleads a library that has kept the class, so it is never replaced for good.
+ * `new Date()` needs `replacesClass`, which misleads a library that has kept the class.
  */
 export const replacingDate = <A>(work: () => A, replacesClass: boolean): A => {
   if (Object.isFrozen(Date)) return work()

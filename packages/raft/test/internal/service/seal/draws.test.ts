@@ -1,6 +1,6 @@
 /** No trial precedes a command here, as on a busy node. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Schema } from "effect"
 import { nanoid } from "nanoid"
 import { randomBytes, randomInt, randomUUID } from "node:crypto"
 import { afterEach, beforeEach, vi } from "vitest"
