@@ -100,7 +100,6 @@ class Cart {
 }
 
 class Money {
-  readonly currency = "EUR"
   readonly #price: number
   constructor(price: number) {
     this.#price = price

@@ -38,7 +38,7 @@ describe.each(places)("a date of Luxon in %s", (_, schema, wrap) => {
   it("is stored, whatever its caches hold", () => {
     const read = computed()
     assert.strictEqual(read.weekNumber, 9)
-    for (const date of [computed(), read, computed().setLocale("de")]) {
+    for (const date of [computed(), read, computed().setLocale("de"), computed().setZone("UTC+1")]) {
       const json = Schema.encodeSync(Schema.toCodecJson(schema))(store(schema, wrap(date)))
       assert.include(JSON.stringify(json), "2027-03-02T09:00:00.000Z")
     }
