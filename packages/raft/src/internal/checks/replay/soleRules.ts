@@ -37,7 +37,9 @@ export const refusalOf = (draft: Draft, matching: ReadonlyArray<string> = []): s
   )
   const edited = Handlers.within(difference.services, Handlers.unverified(handlers))
   const result = Advice.changesResult(difference)
-  if (edited.length === 0 && !isSaved && !isRollback) return `${result}. ${Advice.unedited(setup.lastAtStart)}`
+  // A handler is also unverified if it is only suspected.
+  const hasNewSource = edited.some((name) => record.handlers[name] !== setup.checksums[name])
+  if (!hasNewSource && !isSaved && !isRollback) return `${result}. ${Advice.unedited(setup.lastAtStart)}`
   const remedy = isSaved || isRollback ? Advice.rollForward : Advice.stopCleanly
   return [result, remedy, Advice.acceptWith(setup.lastAtStart), Advice.causeOf(edited)].join(". ")
 }
