@@ -5,15 +5,16 @@ import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { temporaryDirectory } from "../../fixtures/temporaryDirectory.ts"
 import { latest } from "../../released/Release.ts"
-import { outputOf, rollbackOf } from "./archivedData.ts"
+import { outputOf } from "./archivedData.ts"
+import { onPreviousRelease, onThisVersion } from "./storedPrograms.ts"
 
 const add = (step: string) => `INSERT INTO log VALUES ('${step}');`
 
 it.live(`each migration runs once through an upgrade from ${latest} and a rollback, and an edit is refused`, () =>
   Effect.gen(function*() {
     const cwd = yield* temporaryDirectory
-    const current = join(import.meta.dirname, "DrizzleStart.ts")
-    const released = rollbackOf(latest, "DrizzleStart.ts") ?? assert.fail()
+    const current = onThisVersion("DrizzleStart.ts")
+    const released = onPreviousRelease("DrizzleStart.ts")
     const start = (program: string, ...files: ReadonlyArray<string>) => {
       for (const [at, text] of ["CREATE TABLE log (step)", ...files].entries()) {
         const folder = join(cwd, "drizzle", `2026010100000${at}_step`)

@@ -9,10 +9,11 @@ import { copyPrograms } from "../../released/Release.ts"
 import { archived, copyOf, outputOf, printedIn, restore } from "./archivedData.ts"
 import { Ledger } from "./Ledger.ts"
 import type { Printed } from "./StoredLedger.ts"
+import { onThisVersion } from "./storedPrograms.ts"
 
 const release = "b69da1e"
 const files = ["StoredLedger.ts", "Ledger.ts", "pastClock.ts", "printResult.ts"]
-const source = join(import.meta.dirname, "StoredLedger.ts")
+const current = onThisVersion("StoredLedger.ts")
 const old = join(copyPrograms(release, files.map((name) => join(import.meta.dirname, name))), "StoredLedger.ts")
 
 /** Runs a program without the `featureLevel` that `outputOf` sets. */
@@ -33,7 +34,7 @@ it.live.each(["stopped", "killed"])(
       const stored = printedIn<Printed>(cwd)
       assert.deepStrictEqual([stored.after, stored.featureLevel], ["bob -50,cay 3,ann 20", 4])
 
-      const { code, stderr } = yield* runPlain(refused, source)
+      const { code, stderr } = yield* runPlain(refused, current)
       assert.include(stderr, "start with RAFT_FEATURE_LEVEL=5")
       assert.notStrictEqual(code, 0)
       assert.deepStrictEqual(
@@ -41,7 +42,7 @@ it.live.each(["stopped", "killed"])(
         { ...stored, before: stored.after, after: "bob -50,cay 3,ann 30" }
       )
 
-      assert.deepStrictEqual(yield* outputOf(cwd, source, "level5"), sealed(stored.after))
+      assert.deepStrictEqual(yield* outputOf(cwd, current, "level5"), sealed(stored.after))
     }).pipe(Effect.scoped)
 )
 
@@ -50,7 +51,7 @@ it.live("data that 0.13.0 has finalized opens without a setting, and replays its
     const cwd = yield* copyOf(release, "ledger-finalized")
     const { after, featureLevel } = printedIn<Printed>(cwd)
     assert.deepStrictEqual([after, featureLevel], ["bob -50,cay 3,ann 20", 5])
-    assert.deepStrictEqual(JSON.parse((yield* runPlain(cwd, source)).stdout), sealed(after))
+    assert.deepStrictEqual(JSON.parse((yield* runPlain(cwd, current)).stdout), sealed(after))
   }).pipe(Effect.scoped))
 
 it.live("a backup at level 4 is restored only with `featureLevel`", () =>

@@ -5,11 +5,12 @@ import { Effect, Layer, Logger } from "effect"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import * as Child from "../../fixtures/Child.ts"
-import { releasesSince } from "../../released/Release.ts"
-import { archived, copyOf, outputOf, printedIn, restore, rollbackOf } from "./archivedData.ts"
+import { releasesSince, variantsOf } from "../../released/Release.ts"
+import { archived, copyOf, outputOf, printedIn, restore } from "./archivedData.ts"
 import { post, type Printed, report } from "./StoredOutbox.ts"
+import { onThisVersion, rollbackOf } from "./storedPrograms.ts"
 
-const source = join(import.meta.dirname, "StoredOutbox.ts")
+const current = onThisVersion("StoredOutbox.ts")
 
 /** The report after one more round of the program, whose four mails have the IDs after `floor`. */
 const afterRound = (
@@ -30,7 +31,7 @@ const afterRound = (
 describe.each(releasesSince("0.13.0"))("an outbox that %s wrote", (release) => {
   const old = rollbackOf(release, "StoredOutbox.ts")
 
-  it.live.each(["stopped", "killed", "restored"])(
+  it.live.each(variantsOf(release, ["stopped", "killed", "restored"]))(
     "keeps its items, dead letters, outcomes and IDs, also after a rollback (%s)",
     (name) =>
       Effect.gen(function*() {
@@ -38,7 +39,7 @@ describe.each(releasesSince("0.13.0"))("an outbox that %s wrote", (release) => {
         let { after: stored } = printedIn<Printed>(cwd)
         assert.isNotEmpty(stored.deadLetters)
         assert.strictEqual(stored.lastId > Date.UTC(2025, 0, 1) * 1000, name === "restored")
-        for (const program of old === undefined ? [source] : [source, old]) {
+        for (const program of old === undefined ? [current] : [current, old]) {
           rmSync(join(cwd, "outbox.backup"))
           const found = yield* outputOf<Printed>(cwd, program, name === "restored" ? name : "", "snapshot")
           // A restart may raise the floor.
@@ -52,7 +53,7 @@ describe.each(releasesSince("0.13.0"))("an outbox that %s wrote", (release) => {
   it.live("has receipts that stop a node whose replay gives another result", () =>
     Effect.gen(function*() {
       const cwd = yield* copyOf(release, "outbox-killed")
-      const { code, output } = yield* Child.run(process.execPath, [source, "edited"], { cwd })
+      const { code, output } = yield* Child.run(process.execPath, [current, "edited"], { cwd })
       assert.match(output, /replaying app\/Post.Send in entry \d+ gives another result/)
       assert.strictEqual(code, 1)
     }).pipe(Effect.scoped))

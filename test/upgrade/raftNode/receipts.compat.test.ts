@@ -4,14 +4,14 @@ import { Effect } from "effect"
 import { programOf } from "../../fixtures/programs.ts"
 import { temporaryDirectory } from "../../fixtures/temporaryDirectory.ts"
 import { latest } from "../../released/Release.ts"
-import { rollbackOf } from "./archivedData.ts"
 import { start } from "./soleShopRuns.ts"
+import { onPreviousRelease } from "./storedPrograms.ts"
 
 it.live(`a sole node starts after each kill, through a rollback to ${latest} and an upgrade`, () =>
   Effect.gen(function*() {
     const cwd = yield* temporaryDirectory
     const current = programOf("soleShop")
-    const previous = rollbackOf(latest, "SoleShop.ts")!
+    const previous = onPreviousRelease("SoleShop.ts")
     let told = 0
     for (
       const [program, build] of [[current, "first"], [previous, "first"], [current, "first"], [current, "bundled"]]

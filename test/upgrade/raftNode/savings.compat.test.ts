@@ -14,10 +14,11 @@ import { freePorts } from "../../fixtures/freePorts.ts"
 import { programOf, sources } from "../../fixtures/programs.ts"
 import { temporaryDirectory } from "../../fixtures/temporaryDirectory.ts"
 import { bundleProgram } from "../../released/bundleProgram.ts"
-import { latest, releasesSince } from "../../released/Release.ts"
+import { latest, releasesSince, variantsOf } from "../../released/Release.ts"
 import { copyOf, outputOf, printedIn } from "./archivedData.ts"
 import { ids, type Store } from "./Savings.ts"
 import type { Report } from "./SavingsMember.ts"
+import { onThisVersion } from "./storedPrograms.ts"
 import type { Printed } from "./StoredSavings.ts"
 
 const released = await bundleProgram(latest, sources.savings, join(import.meta.dirname, "Savings.ts"))
@@ -112,7 +113,7 @@ const folders = ["savings-idle", "savings-killed"]
 /** Each member continues with the account in its file, without a restore or a reset. */
 const expectKept = Effect.fnUntraced(function*(cwd: string) {
   const { after: stored } = printedIn<Printed>(cwd)[0]!
-  const printed = yield* outputOf<Printed>(cwd, join(import.meta.dirname, "StoredSavings.ts"), "deposit")
+  const printed = yield* outputOf<Printed>(cwd, onThisVersion("StoredSavings.ts"), "deposit")
   const { after } = printed[0]!
   assert.deepStrictEqual(printed, ids.map(() => ({ before: stored, after, restores: 0, resets: 0, alarms: [] })))
   assert.isNotEmpty(stored.deposits)
@@ -120,7 +121,9 @@ const expectKept = Effect.fnUntraced(function*(cwd: string) {
   assert.strictEqual(after.payments, 3 * after.deposits.length)
 })
 
-it.live.each(releasesSince("0.12.0").flatMap((release) => folders.map((name) => ({ release, name }))))(
+it.live.each(
+  releasesSince("0.12.0").flatMap((release) => variantsOf(release, folders).map((name) => ({ release, name })))
+)(
   "the members keep the state that $release has stored in $name",
   ({ name, release }) => Effect.scoped(Effect.flatMap(copyOf(release, name), expectKept))
 )
