@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { bundledLibraries } from "../fixtures/bundledLibraries.ts"
 import * as Child from "../fixtures/Child.ts"
 import { eventually } from "../fixtures/eventually.ts"
 import { results } from "../released/Release.ts"
@@ -58,7 +59,7 @@ it.live("keeps the data through edits of a handler, a payload and the service li
     yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(cwd, { recursive: true })))
     const file = join(cwd, "app.mjs")
     writeFileSync(file, sourceOf(0, first))
-    const env = { ...process.env, FORCE_COLOR: "0" }
+    const env = { ...process.env, ...yield* bundledLibraries, FORCE_COLOR: "0" }
     const watcher = yield* Child.start(process.execPath, ["--watch", file], { cwd, env })
     // The application would survive a kill of the watcher.
     yield* Effect.addFinalizer(() => watcher.stop("SIGTERM"))

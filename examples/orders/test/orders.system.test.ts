@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import { execFile } from "node:child_process"
 import { join } from "node:path"
 import { promisify } from "node:util"
+import { bundledLibraries } from "../../../test/fixtures/bundledLibraries.ts"
 import { freePorts } from "../../../test/fixtures/freePorts.ts"
 
 describe("orders", () => {
@@ -10,7 +11,7 @@ describe("orders", () => {
     Effect.gen(function*() {
       const [port] = yield* freePorts(14)
       const start = join(import.meta.dirname, "../src/start.ts")
-      const env = { ...process.env, ORDERS_PORT: `"${port}"` }
+      const env = { ...process.env, ...yield* bundledLibraries, ORDERS_PORT: `"${port}"` }
       const { stdout } = yield* Effect.promise(() => promisify(execFile)(process.execPath, [start], { env }))
       const count = (word: string) => stdout.match(new RegExp(` ${word} order-\\d$`, "gm"))?.length
       assert.strictEqual(count("charges"), 3, stdout)

@@ -5,9 +5,10 @@ import { execFile } from "node:child_process"
 import { renameSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
+import { programOf } from "../../../test/fixtures/programs.ts"
 import * as TcpPods from "./fixtures/TcpPods.ts"
 
-const cli = join(import.meta.dirname, "../../cli/src/main.ts")
+const cli = programOf("effect-raft")
 
 it.live("nodes with RAFT_PEERS start from a restored backup, and then replace a lost volume", () =>
   Effect.gen(function*() {
