@@ -1,10 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Page } from "playwright-core"
-import { browser, visit } from "./Browser.ts"
+import { browser, makeVisit } from "./Browser.ts"
 import { requestJson, untilHealthy } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 import * as Demo from "./Demo.ts"
+
+const visit = makeVisit()
 
 const press = async (page: Page, ...names: ReadonlyArray<string>) => {
   for (const name of names) await page.getByRole("button", { name, exact: true }).click()

@@ -2,9 +2,11 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Page, Route } from "playwright-core"
 import * as LineEndings from "../src/page/LineEndings.ts"
-import { browser, visit } from "./Browser.ts"
+import { browser, makeVisit } from "./Browser.ts"
 import { request, requestJson } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
+
+const visit = makeVisit()
 
 describe("a value's line endings", () => {
   it("are preserved, except on added lines", () => {
