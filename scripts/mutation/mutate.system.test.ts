@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import { ifComplete } from "../../test/fixtures/completeRun.ts"
 import { mutants } from "../mutants/all.ts"
 import { makeBench } from "../mutants/bench.ts"
 import { examine, layersFor } from "../mutate.ts"
@@ -13,7 +14,7 @@ const root = join(import.meta.dirname, "../..")
 /** An engine mutant and a storage mutant, each with the layer and the test that kill it. */
 const sample = [
   ["older-term-commits-by-counting", "scripts", "packages/raft/test/scripts.test.ts"],
-  ["block-checksum-is-not-compared", "damage", "packages/storage/test/internal/wal/segment.test.ts"]
+  ...ifComplete(["block-checksum-is-not-compared", "damage", "packages/storage/test/internal/wal/segment.test.ts"])
 ] as const
 
 it("a mutant is killed, and its file is restored afterwards", async () => {

@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { fileURLToPath } from "node:url"
+import { ifComplete } from "../fixtures/completeRun.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Leadership from "../fixtures/Leadership.ts"
 import { Links } from "../fixtures/Links.ts"
@@ -67,7 +68,7 @@ it.live(
       assert.isAtMost((yield* Leadership.term(cluster)) - before, 8)
       // The followers do not always elect a leader immediately: their logs may differ, or the vote may split. Several
       // attempts make it likely.
-      for (const [round, number] of [5, 8, 9, 12].entries()) {
+      for (const [round, number] of [5, 8, ...ifComplete(9, 12)].entries()) {
         for (const back of [6, 7, 10, 11].filter((each) => each === number - 1 || each === number - 2)) {
           yield* Effect.forEach(cluster.nodes, ({ id }) => step(cluster, id, back))
         }

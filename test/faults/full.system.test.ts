@@ -6,6 +6,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { readdir, stat } from "node:fs/promises"
 import { join } from "node:path"
+import { ifComplete } from "../fixtures/completeRun.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Leadership from "../fixtures/Leadership.ts"
 import * as SmallDisk from "../fixtures/SmallDisk.ts"
@@ -69,7 +70,7 @@ it.live(
       yield* cluster.startAll(launch)
       const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c"])
 
-      for (const role of ["follower", "leader"] as const) {
+      for (const role of [...ifComplete("follower"), "leader"] as const) {
         yield* Workload.progress(clients, 10)
         const { id } = yield* cluster.leader
         const full = role === "leader" ? id : cluster.otherThan(id).id

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { Raft } from "effect-raft"
 import { crc32 } from "effect-raft/shared/Checksum"
+import { sampleOf } from "../fixtures/completeRun.ts"
 import { eventually } from "../fixtures/eventually.ts"
 import { SeededRandom } from "../fixtures/SeededRandom.ts"
 import * as Seeds from "../fixtures/Seeds.ts"
@@ -130,9 +131,11 @@ const scenario = Effect.fnUntraced(function*(storage: keyof typeof Cluster.stora
   assert.strictEqual(sum("rebuilds"), 1)
 })
 
-for (const storage of Object.keys(Cluster.storages) as Array<keyof typeof Cluster.storages>) {
+const storages = Object.keys(Cluster.storages) as Array<keyof typeof Cluster.storages>
+
+for (const [column, storage] of storages.entries()) {
   describe.concurrent(`on ${storage}, members that overwrite their buffers agree with a model`, () => {
-    for (const [index, host] of Cluster.hosts.entries()) {
+    for (const [index, host] of sampleOf([...Cluster.hosts.entries()], storages.length, column)) {
       it.effect.each(Seeds.several(1, 4))(
         `as ${host}, with seed %i`,
         (seed) => scenario(storage, host, seed * Cluster.hosts.length + index)

@@ -1,6 +1,7 @@
 /** Tests membership changes under load, with real processes. */
 import { assert, it } from "@effect/vitest"
 import { Console, Effect } from "effect"
+import { ifComplete, isComplete } from "../fixtures/completeRun.ts"
 import { KvCluster } from "../fixtures/KvCluster.ts"
 import * as Workload from "../fixtures/Workload.ts"
 
@@ -54,19 +55,20 @@ it.live(
       for (const id of ["n2", "n3"]) yield* Effect.andThen(add(cluster, id), more)
       assert.deepStrictEqual(yield* voters(cluster), ["n1", "n2", "n3"])
       for (const id of ["n4", "n5"]) yield* Effect.andThen(add(cluster, id), more)
-      // Replace each of the first three nodes, including the leader.
-      for (const [gone, next] of [["n1", "n6"], ["n2", "n7"], ["n3", "n8"]] as const) {
+      // Replace the first leader. The complete run replaces each of the first three nodes.
+      for (const [gone, next] of [["n1", "n6"], ...ifComplete(["n2", "n7"], ["n3", "n8"])] as const) {
         yield* add(cluster, next)
         yield* remove(cluster, gone)
         yield* more
       }
-      assert.deepStrictEqual(yield* voters(cluster), ["n4", "n5", "n6", "n7", "n8"])
+      const last = isComplete ? ["n5", "n7", "n8"] : ["n2", "n3", "n5"]
+      assert.deepStrictEqual(yield* voters(cluster), [...last, "n4", "n6"].sort())
       for (const id of ["n4", "n6"]) yield* Effect.andThen(remove(cluster, id), more)
-      assert.deepStrictEqual(yield* voters(cluster), ["n5", "n7", "n8"])
+      assert.deepStrictEqual(yield* voters(cluster), last)
 
       // Make each node the leader at least once.
       for (let round = 0; round < 4; round++) {
-        const to = ["n5", "n7", "n8"][round % 3]
+        const to = last[round % 3]
         yield* cluster.atLeader("/admin/transfer", "POST", { to })
         yield* Workload.progress(clients, 20)
       }

@@ -6,6 +6,7 @@ import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { StateMachine } from "effect-raft"
 import { Session } from "node:inspector"
+import { ifComplete } from "../../../test/fixtures/completeRun.ts"
 import { openStore, type Options, type Style, styles } from "./ExpiringStore.ts"
 
 const commands = ["a", "b", "c", "d"].map((text) => Buffer.from(text))
@@ -33,7 +34,7 @@ const expectOutcome = (subject: PartTest.Subject, title: string, expected: strin
   Effect.map(outcomeOf(PartTest.cases(subject), title), (outcome) => assert.include(outcome, expected))
 
 describe("PartTest", () => {
-  it.live.each<Style>(["synchronous code", "promises"])(
+  it.live.each<Style>([...ifComplete("synchronous code"), "promises"])(
     "passes a store with timers in %s",
     (style) => expectOutcome(subjectOf({ style }), "", "passed")
   )
@@ -43,7 +44,7 @@ describe("PartTest", () => {
     (style) => expectOutcome(subjectOf({ style, bug: "splits apply" }), "statement of `apply`", "same transaction")
   )
 
-  it.live.each<Style>(["synchronous code", "promises"])(
+  it.live.each<Style>(["synchronous code", ...ifComplete("promises")])(
     "finds a second transaction of `wake` in %s",
     (style) => expectOutcome(subjectOf({ style, bug: "splits wake" }), "statement of `wake`", "same transaction")
   )

@@ -6,6 +6,7 @@ import * as Entries from "effect-raft/Entries"
 import { Storage } from "effect-raft/Storage"
 import { readdirSync, rmSync, utimesSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
+import { ifComplete } from "../../../../../test/fixtures/completeRun.ts"
 import { encodeV2 } from "../../../../sql/src/internal/statements/protocol/commandCodec.ts"
 import { contentOf } from "../../../../sql/test/plainFiles.ts"
 import { endless } from "../../../../sql/test/runaway.ts"
@@ -16,7 +17,7 @@ import * as SqlNodes from "../../SqlNodes.ts"
 
 const namesIn = (file: string) => contentOf(file).rows["accounts"].map(([, name]: ReadonlyArray<unknown>) => name)
 
-it.live.each(["file", "sqlite"] as const)(
+it.live.each(["file", ...ifComplete("sqlite")] as const)(
   "by default, a mistake in a restored cluster is undone after backups, VACUUM and a restart (%s storage)",
   (storage) =>
     Effect.gen(function*() {

@@ -7,6 +7,7 @@ import { existsSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { vi } from "vitest"
+import { ifComplete } from "../../../../../test/fixtures/completeRun.ts"
 import { eventually } from "../../../../../test/fixtures/eventually.ts"
 import * as Binaries from "../../../../../test/runtimes/binaries.ts"
 import { Database } from "../../../src/internal/sqlite/database/database.ts"
@@ -188,7 +189,7 @@ const withBrokenIndex = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, 
 
 const deleteRow = "DELETE FROM t WHERE rowid = 1"
 
-it.live.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"] }])(
+it.live.each([...ifComplete({ ids: ["n1"] }), { ids: ["n1", "n2", "n3"] }])(
   "an entry that finds a broken index on all of $ids can be skipped, and REINDEX repairs the index",
   ({ ids }) =>
     Effect.gen(function*() {
@@ -208,7 +209,7 @@ it.live.each([{ ids: ["n1"] }, { ids: ["n1", "n2", "n3"] }])(
     }).pipe(Effect.scoped)
 )
 
-it.live.each(["n1", "n2"])(
+it.live.each(["n1", ...ifComplete("n2")])(
   "if only n1 has a broken expression index and %s leads, n1 rebuilds its file by itself",
   (leader) =>
     Effect.gen(function*() {
