@@ -5,7 +5,7 @@
  * are therefore bundled, which take most of the time of a start.
  */
 import { Effect } from "effect"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { bundlePrograms } from "../../fixtures/bundle.ts"
 import { oncePerRun } from "../../fixtures/oncePerRun.ts"
@@ -34,7 +34,8 @@ const packageImport = /(?<= from ")(?!\.|node:)[^"]+(?="$)/gm
 
 /** Copies the programs to `folder`, where they import bundles of the packages that `project` resolves. */
 const copyWithBundles = async (project: string, folder: string): Promise<void> => {
-  const stubs = mkdtempSync(join(project, "packages-"))
+  const stubs = join(project, `stubs-${process.pid}`)
+  mkdirSync(stubs, { recursive: true })
   const entries: Record<string, string> = {}
   for (const file of [...programs, ...imported]) {
     const text = readFileSync(join(import.meta.dirname, file), "utf8").replace(packageImport, (path) => {
