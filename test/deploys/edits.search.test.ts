@@ -4,7 +4,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
-import { isComplete } from "../fixtures/completeRun.ts"
+import { isComplete, sampleOf } from "../fixtures/completeRun.ts"
 import * as Seeds from "../fixtures/Seeds.ts"
 import { edits } from "./edits.ts"
 import { rollOut } from "./rollout.ts"
@@ -32,7 +32,12 @@ const alone: typeof edits = {
   "add a field and declare nothing": { ...newField!, after: { struct: "unmigrated", numbers: true } }
 }
 
-it.effect.each(Object.entries(alone))(
+/** The sample grows after each edit that only a sole node takes, and after some of the others. */
+const grown = Object.entries(alone).filter(([name, { deploysAlone }], index) =>
+  isComplete || deploysAlone || !(name in edits) || index % 5 === 0
+)
+
+it.effect.each(grown)(
   "on one node that then grows: %s",
   ([, edit]) => rollOut(edit, { nodes: 1, seed: 1, grows: true })
 )
@@ -44,10 +49,10 @@ const drawn = Seeds.several(48, 600, 48).map((seed) => {
   return { seed, name, nodes, hasSql: seed % 5 < 2, grows: nodes === 1 && seed % 3 > 0, isIdle: seed % 7 < 2 }
 })
 
-/** Two consecutive seeds have the same edit. The sample takes one of each pair, on one node and on three in turn. */
-const sample = drawn.slice(0, 2 * Object.keys(alone).length).filter(({ seed }) => seed % 4 === 1 || seed % 4 === 2)
+/** Two consecutive seeds have the same edit. These are one of each pair, on one node and on three in turn. */
+const onePerEdit = drawn.slice(0, 2 * Object.keys(alone).length).filter(({ seed }) => seed % 4 === 1 || seed % 4 === 2)
 
-it.effect.each(isComplete ? drawn : sample)(
+it.effect.each(isComplete ? drawn : sampleOf(onePerEdit, 3))(
   "with faults: %j",
   ({ name, ...options }) => rollOut(alone[name]!, { ...options, hasFaults: true })
 )

@@ -5,7 +5,7 @@ import * as Replicated from "effect-raft/Replicated"
 import * as Seeds from "../fixtures/Seeds.ts"
 import { generate, observe, randomOf, unsealed } from "./Generated.ts"
 
-it.effect.each(Array.from({ length: Seeds.amount(150, 1500) }, (_, round) => round))(
+it.effect.each(Array.from({ length: Seeds.amount(150, 1500, 50) }, (_, round) => round))(
   "schema %i",
   Effect.fnUntraced(function*(count) {
     const round = Seeds.first * 10_000 + count

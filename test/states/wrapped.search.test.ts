@@ -55,7 +55,7 @@ const run = Effect.fnUntraced(function*(
   return { steps, form: live.keep?.()?.form, hash: hashOf(live) }
 }, Effect.provide(Logger.layer([])))
 
-it.effect.each(Array.from({ length: Seeds.amount(66, 900, 33) }, (_, round) => round))(
+it.effect.each(Array.from({ length: Seeds.amount(66, 900, 11) }, (_, round) => round))(
   "schema %i",
   (round) =>
     Effect.gen(function*() {

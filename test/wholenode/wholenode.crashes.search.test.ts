@@ -50,7 +50,8 @@ describe("a one-second run", () => {
 
   it.skipIf(seedVariable !== undefined)("loses data if fsync is disabled", () => {
     const variant = broken["fsync is skipped"]
-    const found = Array.from({ length: 20 }, (_, index) => withFault(`at 0 crash n1 ${index * 10} for 100`, variant))
-    assert.isAbove(found.filter(isViolation).length, 5)
+    const faults = Array.from({ length: 20 }, (_, index) => `at 0 crash n1 ${index * 10} for 100`)
+    const found = faults.values().filter((fault) => isViolation(withFault(fault, variant)))
+    assert.lengthOf(found.take(6).toArray(), 6)
   })
 })

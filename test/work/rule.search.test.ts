@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Cause, Clock, Duration, Effect, Fiber, Layer, Logger } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
 import { once } from "node:events"
-import { sampleOf } from "../fixtures/completeRun.ts"
+import { isComplete, sampleOf } from "../fixtures/completeRun.ts"
 import * as Seeds from "../fixtures/Seeds.ts"
 import { type Kind, kinds, type Services, type Worker } from "./Kinds.ts"
 
@@ -109,6 +109,10 @@ describe.each(Object.entries(kinds))("%s", (name, kind) => {
 
   // The sample gives each of the two queues, and each way to take jobs, all four failures.
   const column = Number(name.includes("SqlQueue")) + Number(name.includes("worker"))
+  /** Declares a test that the sample runs for each of the two queues and each way to take jobs, but not for each pair. */
+  const sampled = (offset: number): typeof test =>
+    isComplete || !kind.isQueue || column % 2 === offset ? test : () => {}
+
   for (const [event, failure] of sampleOf(Object.entries(failures), kind.isQueue ? 2 : 1, column)) {
     test(`a handler that ${event} uses up its attempts, is reported once, and can be retried`, (trial) => {
       let isFixed = false
@@ -146,7 +150,7 @@ describe.each(Object.entries(kinds))("%s", (name, kind) => {
     })
   })
 
-  test("a job that blocks its process beyond the lease is given up", (trial) => {
+  sampled(0)("a job that blocks its process beyond the lease is given up", (trial) => {
     const blocked = new Set<string>()
     const handler = ({ node }: Run) =>
       Effect.andThen(Effect.delay(Effect.sync(() => blocked.add(node)), 300), Effect.never)
@@ -167,15 +171,18 @@ describe.each(Object.entries(kinds))("%s", (name, kind) => {
     })
   })
 
-  test("a run that loses its lease is interrupted, and a warning names it", (trial) =>
-    trial.run({ handler: () => Effect.sleep("3 minutes") }, function*() {
-      yield* trial.cluster.node(trial.runs[0]!.node).isolate
-      yield* Effect.sleep("150 seconds")
-      assert.deepStrictEqual(trial.endsOf(), ["interrupted", undefined])
-      assert.isNotEmpty(trial.logged("Warn", /jobs? (lost its lease|is waiting to reacquire its lock)/))
-      yield* Effect.andThen(trial.cluster.heal, Effect.sleep("3 minutes"))
-      assert.deepStrictEqual(trial.endsOf(), ["interrupted", "succeeded"])
-    }))
+  sampled(1)(
+    "a run that loses its lease is interrupted, and a warning names it",
+    (trial) =>
+      trial.run({ handler: () => Effect.sleep("3 minutes") }, function*() {
+        yield* trial.cluster.node(trial.runs[0]!.node).isolate
+        yield* Effect.sleep("150 seconds")
+        assert.deepStrictEqual(trial.endsOf(), ["interrupted", undefined])
+        assert.isNotEmpty(trial.logged("Warn", /jobs? (lost its lease|is waiting to reacquire its lock)/))
+        yield* Effect.andThen(trial.cluster.heal, Effect.sleep("3 minutes"))
+        assert.deepStrictEqual(trial.endsOf(), ["interrupted", "succeeded"])
+      })
+  )
 
   test("a shutdown waits for a short run, and records its success", (trial) =>
     trial.run({ handler: () => Effect.sleep("4 seconds") }, function*() {
@@ -183,9 +190,12 @@ describe.each(Object.entries(kinds))("%s", (name, kind) => {
       assert.deepStrictEqual(trial.endsOf(), ["succeeded"])
     }))
 
+  /** More shutdowns than a job has attempts, or may kill processes. */
+  const shutdowns = Seeds.amount(12, 12, kind.maxDeaths + 1)
+
   test("a shutdown releases a long run after five seconds, and counts no attempt", (trial) =>
-    trial.run({ handler: (_, count) => count > 12 ? Effect.void : Effect.never }, function*() {
-      for (let count = 1; count <= 12; count++) {
+    trial.run({ handler: (_, count) => count > shutdowns ? Effect.void : Effect.never }, function*() {
+      for (let count = 1; count <= shutdowns; count++) {
         const { node } = trial.runs[count - 1]!
         const [took] = yield* Effect.timed(trial.cluster.node(node).stop)
         assert.closeTo(Duration.toMillis(took), 5500, 600)
@@ -195,7 +205,7 @@ describe.each(Object.entries(kinds))("%s", (name, kind) => {
     }))
 
   if (kind.isQueue) {
-    test("a shutdown starts no new job, and its workers share one shutdownTimeout", (trial) => {
+    sampled(0)("a shutdown starts no new job, and its workers share one shutdownTimeout", (trial) => {
       const jobs = Array.from({ length: 60 }, (_, index) => `job ${index}`)
       const handler = ({ job }: Run) => Effect.sleep(Number(job.slice(4)) % 2 === 0 ? "2 seconds" : "20 seconds")
       return trial.run({ jobs, handler }, function*() {
@@ -226,7 +236,7 @@ describe.each(Object.entries(kinds))("%s", (name, kind) => {
       )
     })
 
-    test("a job that this version cannot decode waits for a newer one", (trial) => {
+    sampled(1)("a job that this version cannot decode waits for a newer one", (trial) => {
       let upgraded: string | undefined
       return trial.run(
         { handler: () => Effect.void, decodes: (node) => node === upgraded ? undefined : [] },
@@ -244,12 +254,15 @@ describe.each(Object.entries(kinds))("%s", (name, kind) => {
       )
     })
 
-    test("a job that no version can decode is given up", (trial) =>
-      trial.run({ handler: () => Effect.void, decodes: () => [] }, function*() {
-        yield* Effect.sleep("30 seconds")
-        assert.lengthOf(trial.logged("Warn", /cannot decode/), 2)
-        assert.lengthOf(trial.logged("Error", /gave up.*cannot decode/s), 1)
-      }))
+    sampled(0)(
+      "a job that no version can decode is given up",
+      (trial) =>
+        trial.run({ handler: () => Effect.void, decodes: () => [] }, function*() {
+          yield* Effect.sleep("30 seconds")
+          assert.lengthOf(trial.logged("Warn", /cannot decode/), 2)
+          assert.lengthOf(trial.logged("Error", /gave up.*cannot decode/s), 1)
+        })
+    )
   }
 
   if (!kind.isQueue) {

@@ -3,6 +3,7 @@ import * as Models from "@effect-raft/testing/Models"
 import * as Simulation from "@effect-raft/testing/Simulation"
 import { assert, describe, it } from "@effect/vitest"
 import { Exit } from "effect"
+import { isComplete } from "../../../test/fixtures/completeRun.ts"
 import * as Seeds from "../../../test/fixtures/Seeds.ts"
 import * as SimulatedChanges from "./clusters/SimulatedChanges.ts"
 import * as SimulatedCluster from "./clusters/SimulatedCluster.ts"
@@ -65,8 +66,11 @@ describe("nodes that join and leave while leaders change and are killed", () => 
   it.each(Seeds.inGroups(Seeds.several(10, 40, 10), 10))(
     "lose no acknowledged write and stay linearizable, seeds %i to …",
     (...group) => {
+      const kinds = ["AddVoter", "AddLearner", "Promote", "Demote", "Remove", "Replace", "Transfer"]
       const done: Array<string> = []
       for (const seed of group) {
+        // The sample ends when it has made every kind of change.
+        if (!isComplete && kinds.every((kind) => done.includes(kind))) break
         const result = Simulation.run(SimulatedChanges.scenario, options(seed))
         assertCorrect(seed, result)
         if (result.ending._tag === "Done" && Exit.isSuccess(result.ending.exit)) {
@@ -75,7 +79,7 @@ describe("nodes that join and leave while leaders change and are killed", () => 
       }
       // The default seeds cover every kind of change. Other seeds may not.
       if (Seeds.isGiven) return
-      for (const kind of ["AddVoter", "AddLearner", "Promote", "Demote", "Remove", "Replace", "Transfer"]) {
+      for (const kind of kinds) {
         assert.isAtLeast(done.filter((each) => each === kind).length, 1, kind)
       }
     }

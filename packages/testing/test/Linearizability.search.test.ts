@@ -174,7 +174,7 @@ describe("the verdict", () => {
 
   it("has a prefix that the model accepts, including unread writes", () => {
     const next = makeRng(7)
-    for (let turn = 0; turn < 2000; turn++) {
+    for (let turn = 0; turn < Seeds.amount(2000, 2000, 500); turn++) {
       const history = randomHistory(next)
       const found = Linearizability.check(history, register)
       if (found._tag !== "NotLinearizable") continue
@@ -200,7 +200,8 @@ describe("the checker", () => {
   it("agrees with brute force on thousands of small histories, with and without hints", () => {
     const verdicts = { Linearizable: 0, NotLinearizable: 0 }
     const next = makeRng(1)
-    for (let turn = 0; turn < 8000; turn++) {
+    const turns = Seeds.amount(8000, 8000, 2000)
+    for (let turn = 0; turn < turns; turn++) {
       const history = randomHistory(next)
       const expected = isLinearizable(history, register) ? "Linearizable" : "NotLinearizable"
       for (const model of [register, plain]) {
@@ -210,12 +211,12 @@ describe("the checker", () => {
       verdicts[expected] += 1
     }
     // Both verdicts must be frequent, or the agreement means little.
-    assert.isAbove(Math.min(verdicts.Linearizable, verdicts.NotLinearizable), 2000)
+    assert.isAbove(Math.min(verdicts.Linearizable, verdicts.NotLinearizable), turns / 4)
   })
 
   it("agrees with brute force on histories with many unknown operations", () => {
     const next = makeRng(2)
-    for (let turn = 0; turn < 4000; turn++) {
+    for (let turn = 0; turn < Seeds.amount(4000, 4000, 1000); turn++) {
       const history = unknownHistory(next)
       const expected = isLinearizable(history, register) ? "Linearizable" : "NotLinearizable"
       const found = Linearizability.check(history, register)._tag

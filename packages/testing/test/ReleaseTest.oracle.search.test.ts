@@ -4,6 +4,7 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Logger, Option, Schema } from "effect"
 import { Raft, Replicated } from "effect-raft"
+import { ifComplete, sampleOf } from "../../../test/fixtures/completeRun.ts"
 import * as CountingPart from "./CountingPart.ts"
 
 const { Int, isMaxLength, Literals, optionalKey, String: Text, Struct } = Schema
@@ -146,10 +147,10 @@ type Change = readonly [name: string, before: Version, after: Version]
 const reversible: ReadonlyArray<Change> = [
   ["add a service", [a], [a, b]],
   ["add a service in front", [a], [b, a]],
-  ["add a service in the middle", [a, b], [a, c, b]],
+  ...ifComplete<Change>(["add a service in the middle", [a, b], [a, c, b]]),
   ["add a part", [a], [p, a]],
   ["add a part without a prefix", [a], [a, unprefixed]],
-  ["add a second part", [a, p], [a, p, q]],
+  ...ifComplete<Change>(["add a second part", [a, p], [a, p, q]]),
   ["add a part to a part", [p], [p, q]],
   ["add a service to a part", [unprefixed], [unprefixed, a]],
   ["replace a service with a part", [a], [p]],
@@ -157,6 +158,12 @@ const reversible: ReadonlyArray<Change> = [
   ["add a required field", [one], [typed(Struct({ x: Int, y: Int }), { x: 1, y: 1 })]],
   ["make a field optional", [one], [typed(Struct({ x: optionalKey(Int) }), {})]],
   ["allow null", [a], [typed(Schema.NullOr(Int), null)]],
+  ["add a check to the state", [storing(Text)], [storing(Text.check(isMaxLength(200)))]],
+  ["add `due`", [a], [counter({ due: () => Infinity, onDue: (state) => state })]]
+]
+
+/** Changes that allow more values in a field. The sample has each of them, and some of them in reverse. */
+const widenings: ReadonlyArray<Change> = [
   ["allow fractions", [a], [typed(Schema.Finite, 0.5)]],
   ["allow an empty string", [typed(Schema.NonEmptyString, "x")], [typed(Text, "")]],
   ["allow longer strings", [text(200)], [text(500)]],
@@ -175,21 +182,22 @@ const reversible: ReadonlyArray<Change> = [
     "add one of many variants",
     [typed(variants(fewer.slice(60, 89)), { _tag: "v1", n: 1 })],
     [typed(variants(names.slice(60, 90)), { _tag: "v77", n: 1 })]
-  ],
-  ["add a check to the state", [storing(Text)], [storing(Text.check(isMaxLength(200)))]],
-  ["add `due`", [a], [counter({ due: () => Infinity, onDue: (state) => state })]]
+  ]
 ]
 
 const changes: ReadonlyArray<Change> = [
   ...reversible,
-  ...reversible.map(([name, before, after]): Change => [`undo: ${name}`, after, before]),
+  ...widenings,
+  ...[...reversible, ...sampleOf(widenings, 8, 2)].map((
+    [name, before, after]
+  ): Change => [`undo: ${name}`, after, before]),
   ["change nothing", [a, b, p], [a, b, p]],
   ["rename the only service", [a], [b]],
   ["rename the first service", [a, b], [c, b]],
   ["rename the second service", [a, b], [a, c]],
   ["rename a part", [a, p], [a, q]],
   ["swap the first services", [a, b], [b, a]],
-  ["swap later services", [a, b, c], [a, c, b]],
+  ...ifComplete<Change>(["swap later services", [a, b, c], [a, c, b]]),
   ["reorder parts", [p, a, q], [q, p, a]],
   ["list a part twice", [a, p], [a, p, p]],
   ["retire a service", [a, b], [a, retired("app/B")]],

@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, HashMap, Option, Random, Schema } from "effect"
 import type { Membership } from "effect-raft/engine"
 import * as Replicated from "effect-raft/Replicated"
+import { isComplete } from "../../../test/fixtures/completeRun.ts"
 import * as OldLevels from "../../../test/fixtures/OldLevels.ts"
 import * as Seeds from "../../../test/fixtures/Seeds.ts"
 
@@ -82,11 +83,14 @@ const runOf = (seed: number, options: Partial<TestCluster.Options> = {}) => {
   return TestCluster.run(subject, { seed, ...options })
 }
 
+/** The sample injects fewer faults than the default of ten. */
+const faultsOf = (sample: number) => Seeds.amount(10, 10, sample)
+
 describe("a service on a cluster with faults", () => {
   it("stays linearizable for remote clients", () => {
     let succeeded = 0
     for (const seed of seeds(Seeds.amount(2, 50, 1))) {
-      const report = runOf(seed, { clients: 1, outside: 2, members: members[seed % 4] ?? {} })
+      const report = runOf(seed, { clients: 1, outside: 2, members: members[seed % 4] ?? {}, faults: faultsOf(3) })
       assert.strictEqual(report.verdict, "good", `seed ${seed}: ${report.why}\n${report.trace.slice(-30).join("\n")}`)
       succeeded +=
         report.operations.filter(({ client, outcome }) => client.startsWith("outside") && outcome._tag === "Ok")
@@ -96,8 +100,19 @@ describe("a service on a cluster with faults", () => {
   })
 
   it("stays linearizable under every kind of fault", () => {
+    // Two runs inject half of the kinds each, in turn. The complete run then draws them at random too.
+    for (const [half, nodes] of [3, 5].entries()) {
+      const left = Nemesis.all.filter((_, index) => index % 2 === half)
+      const next: Nemesis.Fault = { name: "next", happen: (controls) => left.shift()!.happen(controls) }
+      const report = runOf(Seeds.first, { nodes, kinds: [next], faults: left.length })
+      assert.strictEqual(report.verdict, "good", `${report.why}\n${report.trace.slice(-30).join("\n")}`)
+      assert.isAbove(report.operations.length, 50)
+      assert.isEmpty(left)
+    }
+    if (!isComplete) return
+
     const kinds = new Set<string>()
-    const free = Seeds.first + Seeds.amount(4, 20, 1)
+    const free = Seeds.first + Seeds.amount(4, 20)
     const isDone = (seed: number) => seed >= free && kinds.size === Nemesis.all.length
     // Each run injects only some kinds, so later runs prefer the kinds not seen yet.
     for (let seed = Seeds.first; !isDone(seed) && seed < Seeds.first + 100; seed++) {
@@ -111,7 +126,7 @@ describe("a service on a cluster with faults", () => {
   })
 
   it("is deterministic for a given seed", () => {
-    const [first, second] = [runOf(4), runOf(4)]
+    const [first, second] = [runOf(4, { faults: faultsOf(3) }), runOf(4, { faults: faultsOf(3) })]
 
     assert.strictEqual(first.fingerprint, second.fingerprint)
     assert.deepStrictEqual(first.operations, second.operations)
@@ -146,7 +161,8 @@ describe("the members of a cluster with faults", () => {
     })
     const report = runOf(1, {
       members: { n1: { priority: 2 }, n3: { isWitness: true } },
-      kinds: [during(Nemesis.kill, observing)]
+      kinds: [during(Nemesis.kill, observing)],
+      faults: faultsOf(2)
     })
 
     assert.strictEqual(report.verdict, "good", report.why)
@@ -189,21 +205,22 @@ describe("the disks of a cluster with faults", () => {
   })
 
   it("are not affected if the cluster would not survive it", () => {
-    const run = (nodes: number, members: TestCluster.Options["members"] = {}) => {
+    const run = (nodes: number, members: TestCluster.Options["members"], faults: number) => {
       const spares = new Set<number>()
       const observing = observer((_, spare) => spares.add(spare))
       const diskFaults = [Nemesis.damagedDisk, Nemesis.lostDisk].map((fault) => during(fault, observing))
-      const report = runOf(3, { nodes, members, faults: 3, clients: 1, kinds: [observing, ...diskFaults] })
+      const report = runOf(3, { nodes, members, faults, clients: 1, kinds: [observing, ...diskFaults] })
       assert.strictEqual(report.verdict, "good", report.why)
       return Math.max(...spares)
     }
 
-    assert.strictEqual(run(3), 1)
-    assert.strictEqual(run(5), 2)
-    assert.strictEqual(run(2), 0)
-    assert.strictEqual(run(3, { n3: { isWitness: true } }), 0)
-    assert.strictEqual(run(3, { n3: { priority: 0 } }), 0)
-    assert.strictEqual(run(5, { n3: { isWitness: true } }), 1)
+    // In the sample, the next test has one spare disk among three.
+    if (isComplete) assert.strictEqual(run(3, {}, 3), 1)
+    assert.strictEqual(run(5, {}, Seeds.amount(3, 3, 1)), 2)
+    assert.strictEqual(run(2, {}, 3), 0)
+    assert.strictEqual(run(3, { n3: { isWitness: true } }, 3), 0)
+    assert.strictEqual(run(3, { n3: { priority: 0 } }, 3), 0)
+    if (isComplete) assert.strictEqual(run(5, { n3: { isWitness: true } }, 3), 1)
   })
 
   it("are affected again only after they are repaired", () => {
@@ -247,8 +264,9 @@ describe("a bug", () => {
     }
 
     const kinds = [Nemesis.kill, Nemesis.isolate, Nemesis.partition, Nemesis.pause]
-    const found = TestCluster.search(retrying, { seed: 1, count: 40, kinds })
-    const { options, report } = TestCluster.shrink(retrying, { seed: found.seed, kinds })
+    const faults = faultsOf(2)
+    const found = TestCluster.search(retrying, { seed: 1, count: 40, kinds, faults })
+    const { options, report } = TestCluster.shrink(retrying, { seed: found.seed, kinds, faults })
 
     assert.strictEqual(found.verdict, "not linearizable")
     assert.include(found.why, "client")

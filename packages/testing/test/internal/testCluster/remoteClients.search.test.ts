@@ -84,7 +84,7 @@ describe("remote clients", () => {
   it.for(Seeds.several(1, 6))(
     "stay linearizable under every fault, seed %i",
     async (seed, { task }) => {
-      const report = await run(seed)
+      const report = await run(seed, { faults: Seeds.amount(10, 10, 4) })
       RunCounts.record(task, report)
       isDecided(report)
     }
@@ -113,7 +113,8 @@ describe("remote clients", () => {
   )
 
   it("are deterministic for a given seed", async () => {
-    const [first, second] = [await run(5, { outside: 1, faults: 2 }), await run(5, { outside: 1, faults: 2 })]
+    const options = { outside: 1, pages: Seeds.amount(3, 3, 1), faults: Seeds.amount(2, 2, 1) }
+    const [first, second] = [await run(5, options), await run(5, options)]
 
     assert.strictEqual(first.fingerprint, second.fingerprint)
     assert.deepStrictEqual(first.operations, second.operations)
