@@ -43,6 +43,10 @@ const configuration = JSON.stringify({
   }
 })
 
+/** Node loads the packages itself, as it does installed ones. Vitest's transformation would double the CPU time. */
+const suiteConfiguration = String
+  .raw`export default { test: { server: { deps: { external: [/\/packages\/\w+\/src\//] } } } }`
+
 /** Writes files into a new folder. */
 const write = (name: string, files: ReadonlyMap<string, string>): URL => {
   const folder = new URL(`${name}/`, work)
@@ -149,6 +153,7 @@ describe("the guide", () => {
 
   it("has suites that pass", async () => {
     const files = new Map(suites.map(({ name, text }) => [`${name}.test.ts`, text]))
+    files.set("vitest.config.js", suiteConfiguration)
     const vitest = fileURLToPath(new URL("node_modules/vitest/vitest.mjs", root))
     const printed = await runNode("suites", files, [
       vitest,
@@ -158,7 +163,7 @@ describe("the guide", () => {
       "--no-isolate",
       "--testTimeout=240000"
     ])
-    assert.match(printed, new RegExp(`Test Files .*${files.size} passed`))
+    assert.match(printed, new RegExp(`Test Files .*${suites.length} passed`))
   })
 })
 
