@@ -100,6 +100,7 @@ class Cart {
 }
 
 class Money {
+  readonly currency = "EUR"
   readonly #price: number
   constructor(price: number) {
     this.#price = price

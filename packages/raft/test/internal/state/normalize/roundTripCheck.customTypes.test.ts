@@ -1,7 +1,7 @@
-/** Tests that an instance of a custom type is judged by its class and its JSON, and not by its caches. */
+/** Tests that an instance of a custom type is judged by its class and its content, and not by its caches. */
 import { assert, describe, it } from "@effect/vitest"
 import { Chunk, Option, Schema, SchemaTransformation } from "effect"
-import { DateTime } from "luxon"
+import { DateTime, Interval } from "luxon"
 import { secondSealCapability } from "../../../../src/internal/capabilities/serviceCapabilities.ts"
 import * as Normalize from "../../../../src/internal/state/normalize/normalize.ts"
 import { capabilities, findingsFor } from "../../../../src/internal/state/normalize/ruleCapabilities.ts"
@@ -75,4 +75,75 @@ it("an instance whose JSON changes with each restore is rejected", () => {
 it("a built-in value is still compared by its content", () => {
   const Day = via(Schema.instanceOf(Date), (text) => new Date(text), (date) => date.toISOString().slice(0, 10))
   assert.throws(() => store(Day, new Date("2027-03-01T09:00Z")), /would be restored/)
+})
+
+it("a date of Luxon is rejected if its codec changes the instant", () => {
+  const Day = via(Schema.declare(DateTime.isDateTime), parse, (date) => String(date.toISODate()))
+  assert.doesNotThrow(() => store(Day, parse("2027-03-01").plus({ days: 1 })))
+  assert.throws(() => store(Day, parse("2027-03-01T09:00Z")), /would be restored/)
+})
+
+it("an instance that holds dates of Luxon is stored", () => {
+  const Span = via(Schema.declare(Interval.isInterval), (text) => Interval.fromISO(text), (span) => span.toISO())
+  const start = parse("2027-03-01T09:00Z").setLocale("de")
+  assert.strictEqual(start.weekNumber, 9)
+  assert.doesNotThrow(() => store(Span, Interval.after(start, { days: 1 })))
+})
+
+let ticks = 0
+
+class Bill {
+  readonly amounts: ReadonlyArray<number>
+  readonly currency: string
+  readonly #tip: number
+  readonly texts = new Map<string, string>()
+  largest: number | undefined = undefined
+  sum = -1
+
+  constructor(amounts: ReadonlyArray<number>, currency = "EUR", tip = 0) {
+    this.amounts = amounts
+    this.currency = currency
+    this.#tip = tip
+  }
+  get total() {
+    if (this.sum < 0) this.sum = this.amounts.reduce((sum, amount) => sum + amount, this.#tip)
+    return this.sum
+  }
+  get refund(): Bill {
+    return new Bill(this.amounts.map((amount) => -amount))
+  }
+  get ring() {
+    const ring: Array<unknown> = []
+    ring.push(ring)
+    return ring
+  }
+  get age() {
+    return ticks++
+  }
+  show() {
+    this.largest ??= Math.max(...this.amounts)
+    this.texts.set("en", `${this.total} ${this.currency}`)
+    return this
+  }
+}
+
+describe("an instance with public fields", () => {
+  const Rounded = via(
+    Schema.instanceOf(Bill),
+    (text) => new Bill(text.split(",").map(Number)),
+    ({ amounts }) => amounts.slice(0, 2).map(Math.round).join()
+  )
+
+  it("is stored, whatever its caches hold", () => {
+    for (const bill of [new Bill([1, 2]), new Bill([1, 2]).show()]) assert.instanceOf(store(Rounded, bill), Bill)
+  })
+
+  it.each([
+    ["rounds a number", () => new Bill([1.5, 1.5])],
+    ["drops an element", () => new Bill([1, 2, 0])],
+    ["omits a public field", () => new Bill([1], "USD")],
+    ["omits a private field", () => new Bill([1], "EUR", 1)]
+  ])("is rejected if its codec %s", (_, create) => {
+    for (const bill of [create(), create().show()]) assert.throws(() => store(Rounded, bill), /would be restored/)
+  })
 })
