@@ -205,7 +205,7 @@ describe("the disks of a cluster with faults", () => {
   })
 
   it("are not affected if the cluster would not survive it", () => {
-    const run = (nodes: number, members: TestCluster.Options["members"], faults: number) => {
+    const run = (nodes: number, members: NonNullable<TestCluster.Options["members"]>, faults: number) => {
       const spares = new Set<number>()
       const observing = observer((_, spare) => spares.add(spare))
       const diskFaults = [Nemesis.damagedDisk, Nemesis.lostDisk].map((fault) => during(fault, observing))

@@ -23,7 +23,7 @@ const places: Record<string, (key: Schema.Codec<unknown, unknown>) => Schema.Cod
 it.each(Object.entries(places))("instances have one order if their class is in %s", (_, schemaOf) => {
   const orderIn = (place: "state" | "payload") => {
     const Agent = defineAgent()
-    Replicated.Service()("test/Desk", {
+    void Replicated.Service()("test/Desk", {
       state: place === "state" ? schemaOf(Agent) : Schema.Int,
       commands: {
         Hire: Replicated.command({ payload: { value: place === "payload" ? schemaOf(Agent) : Schema.Int } })
@@ -38,6 +38,6 @@ it.each(Object.entries(places))("instances have one order if their class is in %
 it("a collection that is older than the service keeps its keys", () => {
   const Agent = defineAgent()
   const rows = HashMap.fromIterable(names.map((name) => [new Agent({ name }), name]))
-  Replicated.Service()("test/Desk", { state: Schema.HashMap(Agent, Schema.String), commands: {}, queries: {} })
+  void Replicated.Service()("test/Desk", { state: Schema.HashMap(Agent, Schema.String), commands: {}, queries: {} })
   assert.isTrue(names.every((name) => HashMap.has(rows, new Agent({ name }))))
 })
