@@ -4,6 +4,7 @@
  */
 import * as PackageCopies from "../../shared/PackageCopies.ts"
 import { running, using } from "./handlerInputs.ts"
+import { tryOr } from "./resourceErrors.ts"
 
 type Method = (this: unknown, ...args: ReadonlyArray<unknown>) => unknown
 
@@ -28,7 +29,8 @@ const globals: {
   readonly Temporal?: TemporalApi
 } = Object(globalThis)
 
-const nodeModule = (name: string) => globals.process?.getBuiltinModule?.(`node:${name}`)
+/** The edge runtime of Next.js has a `process` whose functions throw. */
+const nodeModule = (name: string) => tryOr(() => globals.process?.getBuiltinModule?.(`node:${name}`), undefined)
 
 /** What all copies of the package share. The realms of a process, such as Jest's test files, have one `node:crypto`. */
 interface Shared {
@@ -62,9 +64,11 @@ export const draws = (): number => shared().draws
 /** A run has only this many biased draws, because a loop may draw until it gets another value. */
 const biasedDraws = 8
 
+/** The biased draws of a run are this far apart, because a handler may use them as temporary keys. */
+const biasStep = 2 ** -13
+
 /** Runs synchronous work whose first results of `Math.random` are close to 0, or close to 1. */
-export const biased = <A>(isHigh: boolean, work: () => A): A =>
-  using({ bias: { isHigh, remaining: biasedDraws } }, work)
+export const biased = <A>(isHigh: boolean, work: () => A): A => using({ bias: { isHigh, drawn: 0 } }, work)
 
 /** A proxy would slow down the hot loops of the whole process. */
 const wrapMathRandom = (counter: Shared): void => {
@@ -74,8 +78,8 @@ const wrapMathRandom = (counter: Shared): void => {
   const random = () => {
     counter.draws++
     const { bias } = running
-    if (bias === undefined || bias.remaining-- <= 0) return real()
-    const small = (1 + real()) / 2 ** 20
+    if (bias === undefined || bias.drawn >= biasedDraws) return real()
+    const small = (1 + real()) / 2 ** 20 + bias.drawn++ * biasStep
     return bias.isHigh ? 1 - small : small
   }
   counter.wrapped.add(random)
@@ -99,11 +103,8 @@ const updateNamedImports = (): void => {
   const sync = nodeModule("module")?.syncBuiltinESMExports
   // The imports of `node:timers` would keep a fake timer after its removal.
   if (typeof sync !== "function" || isFake(nodeModule("timers")?.setTimeout)) return
-  try {
-    sync()
-  } catch {
-    // A runtime that imitates Node may have only a stub.
-  }
+  // A runtime that imitates Node may have only a stub.
+  tryOr(() => sync(), undefined)
 }
 
 /** Counts the calls of `Math.random`, and of the synchronous random functions of Web Crypto and `node:crypto`. */

@@ -17,7 +17,7 @@ export interface Inputs {
   /** The `now` of the handler, if that is a cluster time and its service has an outbox; see `seal/itemTimes.ts`. */
   readonly clusterTime: number | undefined
   /** Moves the next results of `Math.random` to one end of its range. Only a run whose result is discarded has it. */
-  readonly bias: { readonly isHigh: boolean; remaining: number } | undefined
+  readonly bias: { readonly isHigh: boolean; drawn: number } | undefined
 }
 
 /** Only `using` changes it. */

@@ -74,6 +74,7 @@ if (setting === "instrumented") instrument(nodeCrypto, "randomInt", () => spans+
 const before = await observe()
 const realTimeout = namedTimeout
 if (setting === "faked") mock.timers.enable()
+if (setting === "edge") process.getBuiltinModule = () => assert.fail("not supported")
 const { clock, draws } = await load()
 mock.timers.reset()
 assert.equal(namedTimeout, realTimeout)
