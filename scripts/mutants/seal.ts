@@ -29,7 +29,7 @@ export const seal: ReadonlyArray<Row> = [
   {
     name: "committed-draw-is-not-checked",
     file: "raft/commandRunner.ts",
-    find: "this.options.trials.confirm(route, textOf(offset), position, now)",
+    find: "this.options.trials.confirm(route, textOf(offset), position, now, batch.clock)",
     replace: "",
     removes: "fails a committed command that stores a random value",
     test: "packages/raft/test/internal/service/seal/draws.test.ts"

@@ -10,10 +10,16 @@ import { biased } from "../../primitives/builtIns.ts"
 import type { HostedService } from "../definition/hostedService.ts"
 import * as DryRun from "./dryRun.ts"
 import { Loan } from "./loan/loan.ts"
-import type { Terms } from "./loan/tracker.ts"
+import { Overdrawn, type Terms } from "./loan/tracker.ts"
 
 /** The schema decides what is copied, because members differ in what they know about the mutable parts of a state. */
-const terms: Terms = { allowance: Number.POSITIVE_INFINITY, frozen: "bySchema", onlyProtects: true }
+const copying: Terms = { allowance: 1_000, frozen: "bySchema", onlyProtects: true }
+
+/** Copies of a large state would stall every member, and only a handler that changes it in place needs them. */
+const sharing: Terms = { ...copying, frozen: "all" }
+
+/** Decides whether another run follows this many. There are always two. */
+export type Continues = (runs: number) => boolean
 
 /** The state must be sealed, and the caller must have entered the entry's clock. Replies are never compared. */
 export const dependsOnDraws = (
@@ -21,13 +27,21 @@ export const dependsOnDraws = (
   label: string,
   state: unknown,
   handler: DryRun.Handler,
-  runs: number
+  continues: Continues
 ): boolean => {
-  const changeWith = (isHigh: boolean): number => {
-    const loan = new Loan(service.described.state.ast, state, terms)
-    return DryRun.run(service, label, loan, (lent) => biased(isHigh, () => handler(lent)))?.change ?? 0
+  const differs = (terms: Terms): boolean => {
+    const changeWith = (isHigh: boolean): number => {
+      const loan = new Loan(service.described.state.ast, state, terms)
+      return DryRun.run(service, label, loan, (lent) => biased(isHigh, () => handler(lent)))?.change ?? 0
+    }
+    const first = changeWith(false)
+    for (let runs = 1; runs < 2 || continues(runs); runs++) if (changeWith(runs % 2 === 1) !== first) return true
+    return false
   }
-  const first = changeWith(false)
-  for (let run = 1; run < runs; run++) if (changeWith(run % 2 === 1) !== first) return true
-  return false
+  try {
+    return differs(copying)
+  } catch (error) {
+    if (error instanceof Overdrawn) return differs(sharing)
+    throw error
+  }
 }

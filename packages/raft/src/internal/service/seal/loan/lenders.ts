@@ -25,16 +25,16 @@ const staysMutable = (ast: AST): boolean =>
     : ["Any", "Unknown", "ObjectKeyword"].includes(ast._tag) && ast.encoding !== undefined
 
 /** Lends a value of frozen types whose schema has no shape, as under `Schema.Any` or a transformation. */
-const byValue: Lend = (value, ledger) => {
-  if (Array.isArray(value)) return anyArray(value, ledger)
-  if (isPlain(value)) return anyRecord(value, ledger)
-  if (value instanceof Date) return Copies.ofDate(value, ledger)
-  if (Chunk.isChunk(value)) return Chunk.fromIterable(Object(anyArray([...value], ledger)))
-  const part = (content: unknown) => Copies.lent(byValue, content, ledger)
+const byValue: Lend = (value, tracker) => {
+  if (Array.isArray(value)) return anyArray(value, tracker)
+  if (isPlain(value)) return anyRecord(value, tracker)
+  if (value instanceof Date) return Copies.ofDate(value, tracker)
+  if (Chunk.isChunk(value)) return Chunk.fromIterable(Object(anyArray([...value], tracker)))
+  const part = (content: unknown) => Copies.lent(byValue, content, tracker)
   if (Result.isResult(value)) return Result.mapBoth(value, { onSuccess: part, onFailure: part })
   const type: unknown = value.constructor
-  if (Schema.isSchema(type) && shapeOf(type.ast)._tag === "Class") return lenderOf(type.ast)(value, ledger)
-  return anyOption(anyCollection(value, ledger), ledger)
+  if (Schema.isSchema(type) && shapeOf(type.ast)._tag === "Class") return lenderOf(type.ast)(value, tracker)
+  return anyOption(anyCollection(value, tracker), tracker)
 }
 
 const anyArray = Copies.ofArray(() => byValue, true)
@@ -46,10 +46,10 @@ const ofOpaque = (ast: AST, isFrozen: boolean): Lend => {
   if (ast._tag === "Suspend" && ast.encoding === undefined) return lenderOf(ast.thunk())
   if (isFrozen) return byValue
   let byText: Lend | undefined
-  return (value, ledger) =>
+  return (value, tracker) =>
     value instanceof Uint8Array && Object.getPrototypeOf(value) === Uint8Array.prototype
-      ? Copies.ofBytes(value, ledger)
-      : (byText ??= Copies.byText(ast))(value, ledger)
+      ? Copies.ofBytes(value, tracker)
+      : (byText ??= Copies.byText(ast))(value, tracker)
 }
 
 const ofFields = (fields: ReadonlyArray<SchemaAST.PropertySignature>) => {
@@ -80,7 +80,7 @@ const ofShape = (ast: AST, shape: Shape, isFrozen: boolean): Lend => {
     }
     case "Union": {
       const members = shape.members.map(lenderOf)
-      return (value, ledger) => (members[shape.indexOf(value)] ?? byValue)(value, ledger)
+      return (value, tracker) => (members[shape.indexOf(value)] ?? byValue)(value, tracker)
     }
     case "Opaque":
       return ofOpaque(ast, isFrozen)
@@ -92,7 +92,7 @@ const make = (schema: AST): Lend => {
   const isFrozen = !some(ast, staysMutable)
   const value = someOf(ast)
   const lend = ofShape(ast, value === undefined ? shapeOf(ast) : { _tag: "Option", value }, isFrozen)
-  return (original, ledger) => ledger.skips(isFrozen) ? original : lend(original, ledger)
+  return (original, tracker) => tracker.skips(isFrozen) ? original : lend(original, tracker)
 }
 
 const known = new WeakMap<AST, Lend>()
@@ -102,6 +102,6 @@ export const lenderOf = (schema: AST): Lend => {
   let lend = known.get(schema)
   if (lend !== undefined) return lend
   let made: Lend | undefined
-  known.set(schema, lend = (value, ledger) => (made ??= make(schema))(value, ledger))
+  known.set(schema, lend = (value, tracker) => (made ??= make(schema))(value, tracker))
   return lend
 }

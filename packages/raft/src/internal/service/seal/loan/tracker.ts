@@ -6,7 +6,7 @@ export interface Terms {
   readonly allowance: number
   /** The parts that no handler can change, and that need no copy therefore. */
   readonly frozen: "all" | "bySchema" | "none"
-  /** Copies every part that is not frozen, whatever its size, and no other. */
+  /** Copies only the parts that are not frozen. */
   readonly onlyProtects?: true
 }
 
@@ -27,7 +27,7 @@ export class Tracker {
 
   constructor(terms: Terms) {
     this.#terms = terms
-    this.#limit = terms.onlyProtects ? Number.POSITIVE_INFINITY : 2 * terms.allowance
+    this.#limit = 2 * terms.allowance
   }
 
   /** Whether a part is shared, however small it is. `isFrozen` is the verdict of its schema. */
