@@ -109,7 +109,7 @@ describe.each(Object.entries(kinds))("%s", (name, kind) => {
 
   // The sample gives each of the two queues, and each way to take jobs, all four failures.
   const column = Number(name.includes("SqlQueue")) + Number(name.includes("worker"))
-  /** Declares a test that the sample runs for each of the two queues and each way to take jobs, but not for each pair. */
+  /** Declares a test that the sample runs for each queue and each way to take jobs, but not for each pair. */
   const sampled = (offset: number): typeof test =>
     isComplete || !kind.isQueue || column % 2 === offset ? test : () => {}
 
