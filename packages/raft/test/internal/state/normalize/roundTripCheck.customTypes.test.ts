@@ -147,3 +147,21 @@ describe("an instance with public fields", () => {
     for (const bill of [create(), create().show()]) assert.throws(() => store(Rounded, bill), /would be restored/)
   })
 })
+
+it("a getter that fills the cache of a nested instance does not make that cache count", () => {
+  class Order {
+    readonly bills: ReadonlyArray<Bill>
+    constructor(bill: Bill) {
+      this.bills = [bill]
+    }
+    get text() {
+      return this.bills[0]?.show().texts.get("en")
+    }
+  }
+  const orderOf = (text: string) => new Order(new Bill([Number(text)]))
+  const schema = via(Schema.instanceOf(Order), orderOf, ({ bills }) => String(bills[0]?.amounts))
+  // A query has run on one member only.
+  const queried = orderOf("1")
+  queried.bills[0]?.texts.set("de", "1 Euro")
+  for (const order of [orderOf("1"), queried]) assert.instanceOf(store(schema, order), Order)
+})
