@@ -5,6 +5,7 @@
  * `Hash`. Effect keeps a hash that it has already computed, so such a method stays random, and no existing collection
  * loses a key.
  */
+import * as Data from "effect/Data"
 import * as Hash from "effect/Hash"
 import type * as SchemaAST from "effect/SchemaAST"
 import { tryOr } from "../../primitives/resourceErrors.ts"
@@ -26,6 +27,10 @@ const pinMethods = (prototype: object | null): void => {
   }
   pinMethods(Reflect.getPrototypeOf(prototype))
 }
+
+// All classes inherit these methods, so the application may hash them before it defines a service.
+pinMethods(Data.Class.prototype)
+pinMethods(Data.Error.prototype)
 
 const within = (roots: ReadonlyArray<SchemaAST.AST>): ReadonlyArray<SchemaAST.AST> => {
   const all = new Set(roots)
