@@ -10,6 +10,8 @@ export interface Inputs {
   readonly readDate: ((processNow: () => number) => number) | undefined
   /** Whether `new Date(null)` is an invalid date, as it is for the entries of feature level 5. */
   readonly invalidatesNull: boolean
+  /** Whether the log has enabled the rules of feature level 6. */
+  readonly hasLevel6: boolean
   /** New items of an outbox and new leases get IDs above this; see `capabilities/idFloor.ts`. */
   readonly idFloor: number
   /** If false, constructors parse and copy whole maps; see `normalize/sharedRows.ts`. */
@@ -24,6 +26,7 @@ export interface Inputs {
 export const running = PackageCopies.stateOf<Inputs>(globalThis, "handlerInputs", () => ({
   readDate: undefined,
   invalidatesNull: false,
+  hasLevel6: false,
   idFloor: 0,
   sharesRows: true,
   clusterTime: undefined,
