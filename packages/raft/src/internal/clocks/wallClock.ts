@@ -17,9 +17,10 @@ export const hasTestClock = Effect.map(
 /** A real timer ignores clock adjustments and stops while the machine is suspended, so a long sleep could end late. */
 export const maxSleep = Effect.map(hasTestClock, (isTest) => isTest ? Infinity : clockTolerance)
 
-export const sleepUntil = Effect.fnUntraced(function*(time: number) {
+/** Also ends when it finds that the clock was set back before `earliest`. */
+export const sleepUntil = Effect.fnUntraced(function*(time: number, earliest: number = -Infinity) {
   const longest = yield* maxSleep
-  for (let now = yield* Clock.currentTimeMillis; now < time; now = yield* Clock.currentTimeMillis) {
+  for (let now = yield* Clock.currentTimeMillis; earliest <= now && now < time; now = yield* Clock.currentTimeMillis) {
     yield* Effect.sleep(Math.min(longest, time - now))
   }
 })

@@ -1,6 +1,6 @@
 /**
- * What the workers of a cron job record beside its claims: the current run, the last success and the failed
- * occurrences.
+ * What the workers of a cron job record beside its claims: the current run, the last success, and the failed
+ * and the skipped occurrences.
  *
  * `Register` stores any text under a name, so each record is the JSON "schedule" of a reserved name. That needs no
  * further state. Only the holder of the job's claim writes the record. An operator's requests have a name of their own,
@@ -26,11 +26,17 @@ const Run = Schema.Struct({
 })
 export type Run = typeof Run.Type
 
+/** The occurrences between these times were skipped; see `cronGaps.ts`. A command reads it, so it must not change. */
+const Gap = Schema.Struct({ from: Schema.Int, to: Schema.Int })
+export type Gap = typeof Gap.Type
+
 const CronRecord = Schema.Struct({
   run: Schema.optionalKey(Run),
   lastSuccess: Schema.optionalKey(Schema.Int),
   /** Oldest first. */
-  failures: Schema.Array(Failure)
+  failures: Schema.Array(Failure),
+  /** Oldest first. */
+  gaps: Schema.optionalKey(Schema.Array(Gap))
 })
 export type CronRecord = typeof CronRecord.Type
 

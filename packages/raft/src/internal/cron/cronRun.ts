@@ -13,6 +13,7 @@ import { workUnder } from "../coordination/lockLease.ts"
 import * as Handler from "../work/handler.ts"
 import type { Gate } from "../work/shutdown.ts"
 import { persistently, read, write } from "./cronClient.ts"
+import * as Gaps from "./cronGaps.ts"
 import * as Occurrences from "./cronOccurrences.ts"
 import * as CronRecord from "./cronRecord.ts"
 import { ReplicatedCron } from "./cronService.ts"
@@ -31,6 +32,8 @@ export interface Job<E, R> extends Handler.Limits {
 export interface Due {
   readonly claim: number
   readonly at: number
+  /** The occurrences that the claim skips. */
+  readonly gap?: CronRecord.Gap | undefined
 }
 
 /** How many attempts an occurrence gets by default. It also gets at most this many that end with an expired lease. */
@@ -68,7 +71,7 @@ const obstacleOf = <E, R>({ catchUp, cron }: Job<E, R>, run: CronRecord.Run, now
 export const claimAndRun = Effect.fnUntraced(function*<E, R>(job: Job<E, R>, due: Due, isRepeat: boolean, gate: Gate) {
   const { lease: millis, name } = job
   const jobs = yield* ReplicatedCron
-  const { at, claim } = due
+  const { at, claim, gap } = due
   yield* gate.enter
   const since = yield* Monotonic.now
   const token = yield* jobs.Claim({ name, at: claim, millis })
@@ -77,12 +80,12 @@ export const claimAndRun = Effect.fnUntraced(function*<E, R>(job: Job<E, R>, due
   /** The record to store if a shutdown interrupts the run. */
   let unwritten: CronRecord.CronRecord | undefined
   const work = Effect.gen(function*() {
-    const before = yield* persistently(name, read(CronRecord.record, name))
+    const before = Gaps.withClaim(yield* persistently(name, read(CronRecord.record, name)), claim, gap)
     const now = yield* wallClock
     // A claim without a record comes from 0.6.0, or from a process that died right after it.
     const earlier = before.run?.claim === claim
       ? before.run
-      : { ...due, startedAt: isRepeat ? at : now, unreleased: 0, hasEnded: false }
+      : { at, claim, startedAt: isRepeat ? at : now, unreleased: 0, hasEnded: false }
     if (earlier.hasEnded) return void (isFinished = true)
     const run = { ...earlier, startedAt: now }
     let why = obstacleOf(job, earlier, now)

@@ -5,6 +5,7 @@
  */
 import * as Table from "../../Table.ts"
 import type { FieldGuard } from "../service/definition/fieldGuards.ts"
+import { moveTo } from "./clockSteps.ts"
 import { cancelAll, type Stored } from "./queue.ts"
 
 /** An older queue would repeat finished items, reuse IDs, and lose track of its worker. */
@@ -19,4 +20,4 @@ const checked = (field: string, given: Stored, returned: Stored | undefined): St
   )
 }
 
-export const guard: FieldGuard<Stored> = { before: (queue, now) => ({ ...queue, now }), after: checked }
+export const guard: FieldGuard<Stored> = { before: moveTo, after: checked }

@@ -8,6 +8,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Table from "../../Table.ts"
 import { command, query } from "../service/definition/serviceDefinition.ts"
+import { moveTo } from "./clockSteps.ts"
 import { cancel, countOf, firstDue, get, queueIn, retry, type State, type Stored } from "./queue.ts"
 
 export const namesOf = (field: string) => ({
@@ -100,7 +101,7 @@ const onDeadLetter = (field: string, apply: (queue: Stored, id: number) => Store
     const queue = queueIn(state, field)
     const row = get(queue, id)
     if (row?.status !== "dead") return [state, row === undefined ? "NotFound" : "NotDead"]
-    return [{ ...state, [field]: apply({ ...queue, now }, id) }, "Done"]
+    return [{ ...state, [field]: apply(moveTo(queue, now), id) }, "Done"]
   }
   // The replay check compares source text, which a new build of the library may change.
   return Object.assign(handler, { toString: () => "" })
