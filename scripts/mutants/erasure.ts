@@ -23,6 +23,13 @@ export const erasure: ReadonlyArray<Row> = [
     test: storage
   },
   {
+    name: "erase-trusts-the-segments-of-an-earlier-process",
+    file: "storage/writeAheadLog.ts",
+    find: "start === undefined || start.term < upTo.term || start.index < upTo.index",
+    replace: "start !== undefined && (start.term < upTo.term || start.index < upTo.index)",
+    removes: "assumes that a log file from before a restart has erased entries"
+  },
+  {
     name: "purge-ignores-a-checkpoint-in-use",
     file: "raft/erasure.ts",
     find: "if (needsCheckpoint)",

@@ -7,8 +7,8 @@ export const work: ReadonlyArray<Row> = [
   {
     name: "restore-reuses-item-ids",
     file: "raft/idFloor.ts",
-    find: "running.floor = floor",
-    replace: "running.floor = 0",
+    find: `Number(agreed.find(isRecord)?.split(" ")[2] ?? 0)`,
+    replace: "0",
     removes: "gives no new item of an outbox an ID from before a restore",
     test: "packages/raft/test/internal/capabilities/idFloor.test.ts"
   },

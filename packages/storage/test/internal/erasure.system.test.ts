@@ -1,3 +1,5 @@
+import * as FileStorage from "@effect-raft/storage/FileStorage"
+import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs"
@@ -5,6 +7,8 @@ import { join, sep } from "node:path"
 import { temporaryDirectory } from "../../../../test/fixtures/temporaryDirectory.ts"
 import { Disk } from "../../src/internal/disk/disk.ts"
 import * as Erasure from "../../src/internal/erasure.ts"
+import { boundaryAt, perform, snapshotOf, stateOf } from "../LongWorkload.ts"
+import { commands, identity, write } from "../workload.ts"
 
 /** A storage's directory with these files. The disk ID of its log is 7. */
 const storageWith = Effect.fnUntraced(function*(...names: ReadonlyArray<string>) {
@@ -47,6 +51,37 @@ it.live("deletes each archived file of its own log that starts before the index"
     const kept = ["0-5-1-30-0-0-17.entries", "6-6-1-9-0-0-7.base", "6-9-1-30-0-0-7.entries"]
     const all = [...kept, "5-5-1-9-0-0-7.base", "5-8-1-30-0-0-7.entries"]
     const { archive } = yield* storageWith(...all.map((name) => `archive/${name}`))
-    yield* Erasure.removeArchived(archive, 6)
-    assert.sameMembers(readdirSync(archive.directory), kept)
+    let durable: Array<string> = []
+    const syncDirectory = (path: string) => Effect.sync(() => void (durable = readdirSync(path)))
+    yield* Erasure.removeArchived({ ...archive, disk: { ...archive.disk, syncDirectory } }, 6)
+    assert.sameMembers(durable, kept)
+  }))
+
+it.live.each([0, 60_000])(
+  "a storage with a recovery window of %i ms reports an archive only if it keeps one",
+  (window) =>
+    Effect.gen(function*() {
+      const storage = yield* FileStorage.make({ directory: yield* temporaryDirectory })
+      storage.archive?.enable({ window })
+      yield* storage.open(identity)
+      assert.strictEqual((yield* storage.erasure!.survey()).archiveBytes !== undefined, window > 0)
+    })
+)
+
+it.live("a SQLite storage names its file while a row has an erased entry, and always for its free space", () =>
+  Effect.gen(function*() {
+    const file = join(yield* temporaryDirectory, "raft.db")
+    const storage = yield* SqliteStorage.make({ file })
+    yield* storage.open(identity)
+    yield* storage.write([write({ entries: commands(1, 1, "secret", "kept") })])
+    yield* storage.write([write({ entries: commands(3, 1, "later") })])
+    const holders: Array<string | undefined> = []
+    for (const index of [1, 2]) {
+      const bytes = stateOf(100, index)
+      yield* perform(storage, { _tag: "Take", index, bytes })
+      yield* storage.write([write({ snapshot: snapshotOf(index, 1, bytes), boundary: boundaryAt(index, 1) })])
+      holders.push(yield* storage.erasure!.logFileWith({ term: 1, index: 1 }))
+    }
+    assert.deepStrictEqual(holders, [file, undefined])
+    assert.deepStrictEqual((yield* storage.erasure!.survey()).remaining, [{ kind: "freeSpace", path: file }])
   }))

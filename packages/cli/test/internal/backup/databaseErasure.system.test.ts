@@ -138,7 +138,11 @@ it.live("drops a stored result that has rows", () =>
 it.live("fails if a member has not rewritten its file", () =>
   Effect.gen(function*() {
     const { erase, start } = yield* setUp
-    yield* (yield* start("app")).sql`CREATE TABLE users (email)`
+    const { raft, sql } = yield* start("app")
+    yield* sql`CREATE TABLE users (email)`
+    // The erasure includes its own rewrite, which does not count for the next one.
+    const { last } = yield* raft.status
+    assert.isAbove(JSON.parse((yield* erase("--json")).out).index, last + 1)
     const { afterApply } = Vacuums.prototype
     const spy = vi.spyOn(Vacuums.prototype, "afterApply").mockImplementation(function(this: Vacuums, commands) {
       afterApply.call(this, commands, commands.map(() => ({ rejection: { errcode: 1, message: "the disk is full" } })))

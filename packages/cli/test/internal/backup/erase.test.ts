@@ -2,10 +2,14 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
 import { StateMachine } from "effect-raft"
 import { Membership } from "effect-raft/engine"
+import type { Operator } from "effect-raft/Operator"
+import { Fatal } from "effect-raft/RaftError"
 import { Failed, type Storage, StorageError } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import * as TestNodes from "../../../../../test/fixtures/TestNodes.ts"
 import * as Erasure from "../../../src/internal/backup/erasure.ts"
+import type { Cluster } from "../../../src/internal/connection/connect.ts"
+import { sqlPart } from "../../../src/internal/diagnostics/recoveryReach.ts"
 import * as RunningCluster from "../../RunningCluster.ts"
 import * as Shop from "../inspection/Shop.ts"
 import * as WorkCluster from "../work/WorkCluster.ts"
@@ -173,16 +177,94 @@ it.effect("purges no member if another joins while it runs", () =>
     assert.deepStrictEqual([code, purged], [1, []])
   })))
 
+type Node = ReturnType<Operator["node"]>
+
+/** The connection, with some calls of its nodes replaced. */
+const changed = (cluster: Cluster, change: (given: Node, id: string) => Partial<Node>): Cluster => {
+  const node = (id: string) => ({ ...cluster.operator.node(id), ...change(cluster.operator.node(id), id) })
+  return { ...cluster, operator: { ...cluster.operator, node } }
+}
+
 it.effect("makes no plan unless a quorum confirms the leader", () =>
   RunningCluster.seeded(Effect.gen(function*() {
     const { within } = yield* RunningCluster.make({ ids: ["n1"] })
     const membership = Membership.make(["n1", "n2", "n3"].map(TestNodes.member))
-    const planning = within((cluster) => {
-      const node = (id: string) => {
-        const given = cluster.operator.node(id)
-        return { ...given, summary: Effect.map(given.summary, (summary) => ({ ...summary, membership })) }
-      }
-      return Effect.flip(Erasure.plan({ ...cluster, operator: { ...cluster.operator, node } }))
-    })
+    const withMembers = ({ summary }: Node) => ({ summary: Effect.map(summary, (found) => ({ ...found, membership })) })
+    const planning = within((cluster) => Effect.flip(Erasure.plan(changed(cluster, withMembers))))
     assert.include((yield* yield* TestNodes.result(planning)).message, "no quorum has confirmed the leader")
+  })))
+
+it.effect("purges up to the committed position once a later round has deleted the old log file", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const [positions, indexes]: [Array<unknown>, Array<number>] = [[], []]
+    const { awaitLeader, effectRaft } = yield* erasable(() => ({
+      logFileWith: (erased) => Effect.sync(() => positions.push(erased) < 5 ? "1.wal" : undefined),
+      purge: (index) => Effect.sync(() => void indexes.push(index))
+    }), { ids: ["n1"] })
+    const { raft } = yield* awaitLeader
+    yield* TestNodes.result(raft.propose("deleted"))
+    const { last: index, term } = yield* raft.status
+    assert.include(JSON.parse((yield* effectRaft("erase", "--dry-run", "--json")).out), { isErased: false, index })
+    assert.include(JSON.parse((yield* effectRaft("erase", "--json")).out), { isErased: true, index })
+    assert.deepStrictEqual([positions, indexes], [Array.from({ length: 6 }, () => ({ term, index })), [index]])
+  })))
+
+it.effect("asks again for a dropped entry, and compacts one member at a time after all have applied it", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { within } = yield* RunningCluster.make()
+    const calls: Array<string> = []
+    const note = (call: string) => Effect.sync(() => void calls.push(call))
+    const compacting = within(Effect.fnUntraced(function*(cluster) {
+      const plan = yield* Erasure.plan(cluster)
+      let lags = 3
+      const slow = changed(cluster, ({ erasure, status }, id) => ({
+        status: Effect.map(status, (found) => {
+          if (id !== "n3" || found.applied <= plan.erased.index || lags-- <= 0) return found
+          calls.push("lag")
+          return { ...found, applied: plan.erased.index }
+        }),
+        erasure: {
+          ...erasure,
+          tick: Effect.suspend(() => calls.length === 0 ? note("dropped") : erasure.tick),
+          compact: () => Effect.as(Effect.andThen(note(id), Effect.delay(note("done"), 1)), undefined)
+        }
+      }))
+      yield* Erasure.compact(slow, plan)
+    }))
+    yield* yield* TestNodes.result(compacting)
+    assert.strictEqual(calls.join(" "), "dropped lag lag lag n1 done n2 done n3 done")
+  })))
+
+it.effect("plans to rewrite the database of each member but a witness, and lists only its other copies", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { within } = yield* RunningCluster.make({ witnesses: ["n3"] })
+    const listed = [{ kind: "setAside", path: "/old", part: sqlPart }, { kind: "state", path: "/a", part: "Other" }]
+    const remaining = [{ kind: "state", path: "/app.db", part: sqlPart }, ...listed]
+    const planning = within((cluster) =>
+      Erasure.plan(changed(cluster, ({ erasure, status }) => ({
+        status: Effect.map(status, (found) => Object.assign({}, found, { parts: [{ id: sqlPart }] })),
+        erasure: { ...erasure, survey: Effect.succeed({ archiveBytes: undefined, remaining }) }
+      })))
+    )
+    const { databases, members } = yield* yield* TestNodes.result(planning)
+    assert.deepStrictEqual([databases, members[0]?.remaining], [["n1", "n2"], listed])
+  })))
+
+it.effect("names a member that has stopped, even if it has applied every entry", () =>
+  RunningCluster.seeded(Effect.gen(function*() {
+    const { awaitLeader, within } = yield* RunningCluster.make()
+    const follower = (yield* awaitLeader).id === "n1" ? "n2" : "n1"
+    const stopped = new Fatal({ reason: "Storage", cause: new Error("the disk is gone") })
+    const planning = within((cluster) =>
+      Effect.flip(
+        Erasure.plan(
+          changed(
+            cluster,
+            ({ status }, id) =>
+              id === follower ? { status: Effect.map(status, (found) => ({ ...found, stopped })) } : {}
+          )
+        )
+      )
+    )
+    assert.strictEqual((yield* yield* TestNodes.result(planning)).message, `${follower}: ${stopped.message}`)
   })))

@@ -6,6 +6,27 @@ import { replaced, SimulatedDisk } from "../../SimulatedDisk.ts"
 import { live, open, type Opened, reason, write } from "../../workload.ts"
 
 describe("older snapshots", () => {
+  it.effect("are durably deleted by an erasure, apart from the current one and those from its index on", () => {
+    const disk = new SimulatedDisk()
+    return live({ ...optionsOn("simulated", disk), snapshotsKept: 4 }, (storage) =>
+      Effect.gen(function*() {
+        yield* storage.write([write({ entries: entries(1, 1, 9) })])
+        for (const index of [1, 2, 3]) {
+          const bytes = stateOf(100, index)
+          yield* perform(storage, { _tag: "Take", index, bytes })
+          yield* storage.write([write({ snapshot: snapshotOf(index, 1, bytes) })])
+        }
+        const retained = () => storage.snapshots?.().map(({ index }) => index).sort()
+        assert.deepStrictEqual(retained(), [1, 2, 3])
+        for (const [index, left] of [[2, [2, 3]], [9, [3]]] as const) {
+          yield* storage.erasure!.purge(index)
+          const files = disk.names.filter((name) => name.endsWith(".snapshot")).map((name) => Number(name.slice(0, 16)))
+          assert.deepStrictEqual([files, retained()], [[...left], [...left]])
+          assert.strictEqual(disk.calls.at(-1)?._tag, "SyncDirectory")
+        }
+      }))
+  })
+
   it.effect("are retained while they are among the latest, even if the storage is reopened with another limit", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()

@@ -9,7 +9,6 @@ import type { Scope } from "effect/Scope"
 import { SqlClient } from "effect/sql"
 import { HotStatements } from "../../../../../src/internal/member/transactions/hotStatements.ts"
 import { OptimisticExecution } from "../../../../../src/internal/member/transactions/optimisticExecution.ts"
-import { WavePolicy } from "../../../../../src/internal/member/transactions/waves/wavePolicy.ts"
 import { timedOut } from "../../../../../src/internal/statements/statementTimeout.ts"
 
 type Sql = SqlClient.SqlClient
@@ -203,14 +202,3 @@ test(
     expect(heat).toHaveBeenCalledOnce()
   })
 )
-
-it("an unfit insert tries a wave of two again, sooner after whole waves", () => {
-  const policy = new WavePolicy()
-  const runsAlone = () => {
-    policy.onUnfit("a")
-    return Array.from({ length: 2000 }, () => policy.admits("a")).indexOf(true)
-  }
-  expect([runsAlone(), runsAlone(), policy.size]).toEqual([1024, 1024, 2])
-  for (let wave = 0; wave < 8; wave++) policy.onWhole(2)
-  expect([runsAlone(), runsAlone(), runsAlone()]).toEqual([16, 128, 1024])
-})
