@@ -3,16 +3,18 @@ import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Schema, SchemaTransformation } from "effect"
 import { Migration, Outbox, Replicated } from "effect-raft"
+import { isComplete } from "../../../test/fixtures/completeRun.ts"
 
 const Item = Schema.Struct({ to: Schema.String })
 const commands = { Add: Replicated.command({ payload: { to: Schema.String } }) }
-const options = { rounds: 2 }
 
-const check = (...[before, after]: Parameters<typeof ReleaseTest.check>) =>
-  Effect.provide(ReleaseTest.check(before, after, { ...options, requireSuccess: true }), Logger.layer([]))
+const checkIn = (rounds: number) => (...[before, after]: Parameters<typeof ReleaseTest.check>) =>
+  Effect.provide(ReleaseTest.check(before, after, { rounds, requireSuccess: true }), Logger.layer([]))
+
+const check = checkIn(isComplete ? 2 : 1)
 
 const failureOf = (...releases: Parameters<typeof check>) =>
-  Effect.catchDefect(Effect.as(check(...releases), "it has passed"), (defect) => Effect.succeed(String(defect)))
+  Effect.catchDefect(Effect.as(checkIn(2)(...releases), "it has passed"), (defect) => Effect.succeed(String(defect)))
 
 const release = (version = 1) => {
   const Mails = Outbox.schema(Item, { success: Schema.Boolean, version })
