@@ -289,7 +289,21 @@ groups:
           severity: warning
         annotations:
           summary: "The oldest job of the queue {{ $labels.name }} has waited for {{ $value | humanizeDuration }}"
-          description: Its workers have stopped or cannot keep up. Run `effect-raft work`, and start or add workers.
+          description: >-
+            Run `effect-raft work`. If nothing runs, start a worker. If blocked items fill the slots, fix or delete
+            them. Otherwise raise `concurrency`, or add workers unless it is an outbox, which uses only one.
+
+      - alert: RaftOutboxIsBlocked
+        # Other groups may succeed meanwhile, so no other alert fires.
+        expr: max by (job, name) (effect_raft_work_oldest_blocked_seconds) > 600
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An item of the outbox {{ $labels.name }} has failed or run for {{ $value | humanizeDuration }}"
+          description: >-
+            The rest of its group waits. Run `effect-raft work` for its ID and error. Fix the cause and run
+            `effect-raft retry NAME ID`, or skip the item with `effect-raft delete NAME ID`.
 
       - alert: RaftWorkKeepsFailing
         # This includes a stuck outbox, which never gives up on an item.
@@ -313,4 +327,4 @@ groups:
           severity: warning
         annotations:
           summary: "The {{ $labels.kind }} {{ $labels.name }} has given up on work, and keeps {{ $value }} failure(s)"
-          description: Run `effect-raft work` for the causes. Fix them, then run `effect-raft retry NAME ID`.
+          description: Run `effect-raft work` for the causes. Fix them, then run `effect-raft retry NAME --all`.

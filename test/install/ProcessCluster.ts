@@ -7,7 +7,10 @@ import { busyMachine } from "../fixtures/busyMachine.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
 import * as Application from "../stacks/Application.ts"
 
-const memberOf = (directory: string, name: string, id: string, port: number, peers: string) => {
+/** Environment variables that replace the defaults. */
+type Settings = Readonly<Record<string, string>>
+
+const memberOf = (directory: string, name: string, id: string, port: number, peers: string, settings: Settings) => {
   const folder = join(directory, id)
   mkdirSync(folder)
   let server: Effect.Success<ReturnType<typeof Application.start>> | undefined
@@ -38,7 +41,8 @@ const memberOf = (directory: string, name: string, id: string, port: number, pee
         // The tests tolerate extra elections, and wait for one at each start.
         RAFT_ELECTION_TIMEOUT: "1000 ms",
         RAFT_MAX_DISK_STALL: `${busyMachine.maxDiskStall} ms`,
-        RAFT_REQUEST_TIMEOUT: `${busyMachine.requestTimeout} ms`
+        RAFT_REQUEST_TIMEOUT: `${busyMachine.requestTimeout} ms`,
+        ...settings
       })
       server = started
       // Vitest shows the logs only if the test fails.
@@ -55,12 +59,16 @@ const memberOf = (directory: string, name: string, id: string, port: number, pee
 export type Member = ReturnType<typeof memberOf>
 
 /** Starts a new cluster. Each member has its own working directory. */
-export const start = Effect.fnUntraced(function*(directory: string, name: string, size: number) {
-  const ports = yield* freePorts(2 * size)
-  const peers = ports.slice(size).map((port, index) => `n${index + 1}=127.0.0.1:${port}`).join(",")
-  const members = ports.slice(0, size).map((port, index) => memberOf(directory, name, `n${index + 1}`, port, peers))
-  const startAll = (cluster?: string) =>
-    Effect.forEach(members, (member) => member.start(cluster), { concurrency: "unbounded" })
-  yield* startAll()
-  return { directory, peers, members, startAll, killAll: Effect.forEach(members, ({ kill }) => kill) }
-})
+export const start = Effect.fnUntraced(
+  function*(directory: string, name: string, size: number, settings: Settings = {}) {
+    const ports = yield* freePorts(2 * size)
+    const peers = ports.slice(size).map((port, index) => `n${index + 1}=127.0.0.1:${port}`).join(",")
+    const members = ports.slice(0, size).map((port, index) =>
+      memberOf(directory, name, `n${index + 1}`, port, peers, settings)
+    )
+    const startAll = (cluster?: string) =>
+      Effect.forEach(members, (member) => member.start(cluster), { concurrency: "unbounded" })
+    yield* startAll()
+    return { directory, peers, members, startAll, killAll: Effect.forEach(members, ({ kill }) => kill) }
+  }
+)

@@ -5,9 +5,12 @@ import { once } from "node:events"
 import { renameSync, rmSync } from "node:fs"
 import { createServer } from "node:http"
 import { join } from "node:path"
+import { isComplete } from "../fixtures/completeRun.ts"
 import { eventually } from "../fixtures/eventually.ts"
 import { freePorts } from "../fixtures/freePorts.ts"
+import * as Seeds from "../fixtures/Seeds.ts"
 import * as Application from "../stacks/Application.ts"
+import * as DeadLetters from "./DeadLetters.ts"
 import * as Installation from "./Installation.ts"
 import * as ProcessCluster from "./ProcessCluster.ts"
 
@@ -162,3 +165,11 @@ it.live("an outbox delivers through the deploy that adds it, a kill and a restor
     for (const ofOneOrder of ids) assert.lengthOf(ofOneOrder, 1, "an order's ID must not change")
     assert.deepStrictEqual(Array.dedupe(ids.flat()), ids.flat(), "two orders must not share an ID")
   }))
+
+// In CI, other tests share the processors, and could cause an election with a short timeout.
+it.live("`retry --all` clears all dead letters, with no election and no failed request", () =>
+  Effect.flatMap(
+    Installation.application,
+    (directory) =>
+      DeadLetters.retryAll(directory, Seeds.amount(100_000, 100_000, 2000), isComplete ? "1000 ms" : "3000 ms")
+  ))

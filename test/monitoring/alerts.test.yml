@@ -317,7 +317,29 @@ tests:
           - exp_labels: { severity: warning, job: app, name: mail }
             exp_annotations:
               summary: The oldest job of the queue mail has waited for 20m 0s
-              description: Its workers have stopped or cannot keep up. Run `effect-raft work`, and start or add workers.
+              description: >-
+                Run `effect-raft work`. If nothing runs, start a worker. If blocked items fill the slots, fix or delete
+                them. Otherwise raise `concurrency`, or add workers unless it is an outbox, which uses only one.
+
+  - name: a blocked group fires, and a short outage does not
+    interval: 1m
+    input_series:
+      - series: effect_raft_work_oldest_blocked_seconds{job="app", node="n1", kind="outbox", name="app/Orders.mails"}
+        values: 0+60x20
+      - series: effect_raft_work_oldest_blocked_seconds{job="app", node="n2", kind="outbox", name="app/Orders.mails"}
+        values: 0+59x20
+      - series: effect_raft_work_oldest_blocked_seconds{job="app", node="n1", kind="outbox", name="app/Orders.hooks"}
+        values: 0x10 0+60x9
+    alert_rule_test:
+      - alertname: RaftOutboxIsBlocked
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: app, name: app/Orders.mails }
+            exp_annotations:
+              summary: An item of the outbox app/Orders.mails has failed or run for 20m 0s
+              description: >-
+                The rest of its group waits. Run `effect-raft work` for its ID and error. Fix the cause and run
+                `effect-raft retry NAME ID`, or skip the item with `effect-raft delete NAME ID`.
 
   - name: many untracked watches fire, but only if writes rerun them
     interval: 1m
@@ -377,11 +399,11 @@ tests:
           - exp_labels: { severity: warning, job: app, kind: cron job, name: report }
             exp_annotations:
               summary: The cron job report has given up on work, and keeps 3 failure(s)
-              description: Run `effect-raft work` for the causes. Fix them, then run `effect-raft retry NAME ID`.
+              description: Run `effect-raft work` for the causes. Fix them, then run `effect-raft retry NAME --all`.
           - exp_labels: { severity: warning, job: app, kind: queue, name: mail }
             exp_annotations:
               summary: The queue mail has given up on work, and keeps 1 failure(s)
-              description: Run `effect-raft work` for the causes. Fix them, then run `effect-raft retry NAME ID`.
+              description: Run `effect-raft work` for the causes. Fix them, then run `effect-raft retry NAME --all`.
       - alertname: RaftWorkHasFailed
         eval_time: 140m
         exp_alerts: []

@@ -40,7 +40,7 @@ export const printed = Effect.gen(function*() {
   yield* exportGauges(Effect.succeed([
     { kind: "queue", name: "mail \"a\"\n", table: "effect_queue", ...counts, oldestWaiting: 1500 },
     { kind: "queue", name: "mail", ...counts, done: 1, oldestWaiting: 0 },
-    { kind: "outbox", name: "app/Orders.mails", ...counts, oldestWaiting: 0 },
+    { kind: "outbox", name: "app/Orders.mails", ...counts, oldestWaiting: 0, oldestBlocked: 0 },
     { kind: "cron job", name: "report", ...counts, lastSuccess: 1000 },
     { kind: "workflow", name: "Order", ...counts, done: 1 },
     { kind: "entity", name: "Account", ...counts, done: 1 }

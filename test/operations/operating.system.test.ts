@@ -117,8 +117,7 @@ const steps: ReadonlyArray<readonly [command: string, step: Step]> = [
   ["effect-raft alarms clear", { output: /^No alarms to clear\.$/ }],
   // The key-value store has no background work, so these show only that the name and the ID arrive.
   ["effect-raft retry mail welcome-17", { output: /mail has no failure with ID welcome-17/, code: 2 }],
-  ["effect-raft retry report 2026-03-01T04:00:00.000Z", { output: / 2026-03-01T04:00:00\.000Z/, code: 2 }],
-  ["effect-raft retry app/Orders.mails 17", { output: /mails has no failure with ID 17/, code: 2 }],
+  ["effect-raft retry app/Orders.mails --all", { output: /no work named app\/Orders\.mails/, code: 2 }],
   ["effect-raft retry -- mail -17", { output: / -17/, code: 2 }],
   ["effect-raft add n4 10.0.0.4:7101", { before: run("n4"), output: /Member n4 added as a voter/ }],
   [

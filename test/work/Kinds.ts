@@ -126,7 +126,7 @@ const cron: Kind = {
   },
   submit: () => Effect.void,
   failures: Effect.map(failedOccurrences, (all) => all.map(({ why }) => why)),
-  retry: Effect.flatMap(failedOccurrences, Effect.forEach(({ id, name }) => CronOverview.retry(name, id))),
+  retry: Effect.flatMap(failedOccurrences, Effect.forEach(({ id, name }) => CronOverview.retry(name, [id]))),
   maxDeaths: 6,
   takesPromises: true
 }

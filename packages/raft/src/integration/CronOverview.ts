@@ -1,2 +1,2 @@
 /** The state of the cron jobs, for `@effect-raft/cli`. */
-export { type CronJob, jobs, retry } from "../internal/cron/cronOverview.ts"
+export { type CronJob, find, jobs, remove, retry } from "../internal/cron/cronOverview.ts"

@@ -148,7 +148,7 @@ it.effect.each([["latest", [1, 2881]], ["none", [1]], ["all", [1, 1, 1441, 2881]
 it.effect("a retried occurrence runs once with its own time, and skips no later one", () => {
   let work: Effect.Effect<void, string> = Effect.fail("no")
   return scenario(() => ({ work: Effect.suspend(() => work), retry: Schedule.recurs(0) }), function*(cluster, runs) {
-    const retry = (id: string) => cluster.leader.run(Effect.orDie(CronOverview.retry("job", id)))
+    const retry = (id: string) => cluster.leader.run(Effect.orDie(Effect.map(CronOverview.retry("job", [id]), Boolean)))
     yield* until(2.5)
     assert.deepStrictEqual([yield* retry("1970-01-01T00:01:00.000Z"), yield* retry("yesterday")], [true, false])
     yield* until(2.7)
@@ -173,7 +173,7 @@ it.effect("occurrences that are retried while another runs are all repeated", ()
     work = Effect.sleep("10 seconds")
     yield* until(3.05)
     for (const at of [1, 2]) {
-      yield* cluster.leader.run(Effect.orDie(CronOverview.retry("job", `1970-01-01T00:0${at}:00.000Z`)))
+      yield* cluster.leader.run(Effect.orDie(CronOverview.retry("job", [`1970-01-01T00:0${at}:00.000Z`])))
     }
     yield* until(3.6)
     assert.deepStrictEqual(runs.finished, [3, 1, 2])

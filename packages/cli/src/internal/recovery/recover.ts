@@ -1,17 +1,15 @@
 /** `effect-raft recover`: disaster recovery after permanent quorum loss, while the survivors are running. */
 import { LastResort } from "effect-raft/engine"
 import * as Command from "effect/cli/Command"
-import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import * as Stdio from "effect/Stdio"
-import * as Terminal from "effect/Terminal"
 import * as Connect from "../connection/connect.ts"
 import * as NodeError from "../connection/nodeError.ts"
 import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as HelpText from "../flags/helpText.ts"
 import { toggle } from "../flags/toggle.ts"
+import { confirm } from "../terminal/confirmation.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
@@ -59,16 +57,6 @@ const print = (plan: LastResort.Plan, unreachable: PollNodes.PollNodes["unreacha
     ? PrintPlan.print(plan)
     : `${PrintPlan.print(plan)}\n\nUnreachable nodes:\n${UnreachableHints.list(unreachable.values())}`
 
-/** Prompts the user to confirm by typing the new leader's ID. */
-const confirm = Effect.fnUntraced(function*(leader: string) {
-  const isTerminal = yield* (yield* Stdio.Stdio).stdinIsTerminal
-  if (!isTerminal) return yield* nothingChanged("confirmation requires a terminal, or --yes")
-  const terminal = yield* Terminal.Terminal
-  yield* Console.error("\nType the ID of the new leader to continue:")
-  const typed = yield* Effect.orElseSucceed(terminal.readLine, () => "")
-  if (typed.trim() !== leader) return yield* nothingChanged(`the input did not match ${leader}`)
-})
-
 const flags = {
   dryRun: toggle("dry-run", "Print the plan without applying it"),
   yes: toggle("yes", "Skip the confirmation prompt. For scripts whose plan has been reviewed"),
@@ -87,7 +75,7 @@ export const command = Command.make(
     const text = print(plan, poll.unreachable)
     if (dryRun) return yield* Output.print(json, `${text}\n\nNothing was changed.`, plan)
     yield* Output.complain(text)
-    if (!yes) yield* confirm(plan.leader)
+    if (!yes) yield* confirm("\nType the ID of the new leader to continue:", plan.leader)
     const index = yield* cluster.operator.node(plan.leader).forceMembership(plan).pipe(
       // The request is idempotent, so it is safe to retry.
       Effect.retry({ schedule: Schedule.spaced("500 millis"), times: 5, while: ({ _tag }) => _tag === "Unknown" }),

@@ -3,51 +3,21 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
-import * as Result from "effect/Result"
-import type { Scope } from "effect/Scope"
+import * as Option from "effect/Option"
 import * as Connect from "../connection/connect.ts"
 import * as HelpText from "../flags/helpText.ts"
+import { toggle } from "../flags/toggle.ts"
 import * as Parameters from "../inspection/parameters.ts"
 import { escaped } from "../terminal/escape.ts"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
 import * as Output from "../terminal/output.ts"
-import { messageOf, nothingRemoved, Skipped, type Source, targetOf } from "./source.ts"
+import * as AllFailures from "./allFailures.ts"
+import { absent, fromEach } from "./eachSource.ts"
+import { type Changes, targetOf } from "./source.ts"
 import * as WorkReport from "./workReport.ts"
 
 /** The sources define typed services, whose codecs would otherwise be built at the start of every command. */
 const loadSources = Effect.promise(() => import("./sources.ts"))
-
-const isRejection = (error: unknown): boolean => error instanceof Failure && error.code === 2
-
-/** Sends a request to all sources concurrently. A source that is skipped or fails is reported, and hides no other. */
-const fromEach = Effect.fnUntraced(function*<A>(
-  sources: ReadonlyArray<Source>,
-  request: (source: Source) => Effect.Effect<A, { readonly message: string }, Scope>
-) {
-  const results = yield* Effect.forEach(
-    sources,
-    (source) => Effect.map(Effect.result(request(source)), (result) => ({ source, result })),
-    { concurrency: "unbounded" }
-  )
-  const warnings = results.flatMap(({ result, source: { title } }) =>
-    Result.isSuccess(result) ? [] : [`Cannot reach ${title}: ${messageOf(result.failure)}`]
-  )
-  yield* Effect.forEach(warnings, Output.complain)
-  const errors = results.flatMap(({ result }) =>
-    Result.isFailure(result) && !(result.failure instanceof Skipped) ? [result.failure] : []
-  )
-  return {
-    values: results.flatMap(({ result }) => Result.isSuccess(result) ? [result.success] : []),
-    warnings,
-    failure: errors.length === 0 ? undefined : new Failure({ code: errors.every(isRejection) ? 2 : 1 })
-  }
-})
-
-/** A source that was skipped may have the work, so its absence is certain only without warnings. */
-const absent = (sentence: string, warnings: ReadonlyArray<string>) =>
-  warnings.length === 0
-    ? nothingChanged(escaped(sentence))
-    : new Failure({ code: 1, sentence: escaped(`${sentence}, in the sources that could be reached`) })
 
 const about =
   "Covers the queues of Outbox, SqlQueue, ReplicatedCron and @effect-raft/stores (entities, workflows, cron jobs and queues)."
@@ -61,7 +31,10 @@ export const command = Command.make(
     const { failure, values, warnings } = yield* fromEach(sources, ({ list }) => list(target))
     const listing = {
       work: values.flatMap(({ work }) => work).sort((one, other) => one.name < other.name ? -1 : 1),
-      failures: values.flatMap(({ failures }) => failures).sort((one, other) => other.at - one.at)
+      failures: values.flatMap(({ failures }) => failures).sort((one, other) => other.at - one.at),
+      blocked: values.flatMap(({ blocked = [] }) => blocked).sort((one, other) =>
+        other.blockedMillis - one.blockedMillis
+      )
     }
     if (failure === undefined || listing.work.length > 0) {
       yield* Output.print(json, WorkReport.print(listing), { ...listing, ...warnings.length > 0 && { warnings } })
@@ -70,9 +43,22 @@ export const command = Command.make(
   }))
 ).pipe(
   Command.withShortDescription("Show waiting, running and failed background work"),
-  Command.withDescription(`${about} Also prints the reasons of the latest failures. ${HelpText.queryExitCodes}`),
+  Command.withDescription(
+    `${about} Also prints the errors of the latest failures, and of the oldest blocked items of outboxes. ${HelpText.queryExitCodes}`
+  ),
   Command.withExamples([{ command: "effect-raft work", description: "Check for stuck or failed work" }])
 )
+
+/** Returns undefined for `--all`. */
+const idOf = ({ all, id }: { readonly all: boolean; readonly id: Option.Option<string> }) =>
+  all === Option.isSome(id)
+    ? Effect.fail(nothingChanged("pass either an ID or --all"))
+    : Effect.succeed(Option.getOrUndefined(id))
+
+const merged = (all: ReadonlyArray<Changes>) => ({
+  changed: all.flatMap(({ changed }) => changed),
+  refusals: escaped(all.flatMap(({ refusals }) => refusals).join("; "))
+})
 
 const notFound = (name: string, id: string, activities: ReadonlyArray<string>): string =>
   activities.length === 0
@@ -86,7 +72,11 @@ export const retry = Command.make(
     name: Argument.String("name").pipe(
       Argument.withDescription("Name of the failed work, as listed by `effect-raft work`")
     ),
-    id: Argument.String("id").pipe(Argument.withDescription("ID of the failure, as listed by `effect-raft work`")),
+    id: Argument.String("id").pipe(
+      Argument.withDescription("ID of the failure, as listed by `effect-raft work`"),
+      Argument.optional
+    ),
+    all: toggle("all", "Retry every failure with this name, in the original order"),
     activities: Flag.String("activity").pipe(
       Flag.withMetavar("NAME"),
       Flag.withDescription("Failed activity to rerun; repeatable. Default: inferred from the workflow's error"),
@@ -95,13 +85,16 @@ export const retry = Command.make(
     json: Output.flag,
     ...Connect.flags
   },
-  Connect.handler(Effect.fnUntraced(function*(cluster, { activities, id, json, name }) {
+  Connect.handler(Effect.fnUntraced(function*(cluster, { activities, json, name, ...selector }) {
+    const id = yield* idOf(selector)
     const target = yield* targetOf(cluster)
     const sources = (yield* loadSources).forRetry(activities)
+    if (id === undefined) return yield* AllFailures.run(target, sources, { action: "retry", name, json, asks: false })
     const { failure, values, warnings } = yield* fromEach(sources, (source) => source.retry(target, name, id))
-    const retried = values.flat()
+    const { changed: retried, refusals } = merged(values)
     if (retried.length === 0) {
-      return yield* failure ?? absent(notFound(name, id, activities), warnings)
+      return yield* failure ??
+        (refusals === "" ? absent(notFound(name, id, activities), warnings) : nothingChanged(refusals))
     }
     const count = retried.length > 1 ? `: ${retried.length} failures have this name and ID` : ""
     yield* Output.print(json, escaped(`Retrying ${name} ${id}${count}.`), { retried })
@@ -110,12 +103,12 @@ export const retry = Command.make(
   Command.withShortDescription("Retry failed background work"),
   Command.withDescription(
     `${about} A job starts again with all its attempts. A workflow keeps the results of its successful activities, and `
-      + `resumes within a few seconds. ${HelpText.exitCodes}`
+      + `resumes within a few seconds. An item of an outbox that waits for its next attempt runs now. ${HelpText.exitCodes}`
   ),
   Command.withExamples([
     { command: "effect-raft retry Order 4f9c4375fb51", description: "Retry after fixing the cause" },
     { command: "effect-raft retry report 2026-03-01T04:00:00.000Z", description: "Run a cron job's occurrence again" },
-    { command: "effect-raft retry app/Orders.mails 17", description: "Send an outbox's dead letter again" }
+    { command: "effect-raft retry app/Orders.mails --all", description: "Send all dead letters of an outbox again" }
   ])
 )
 
@@ -124,34 +117,39 @@ export const remove = Command.make(
   {
     name: Argument.String("name").pipe(Argument.withDescription("Name of the work, as listed by `effect-raft work`")),
     id: Argument.String("id").pipe(
-      Argument.withDescription("ID of the job, dead letter, workflow execution or entity")
+      Argument.withDescription("ID of the job, outbox item, cron occurrence, workflow execution or entity"),
+      Argument.optional
     ),
+    all: toggle("all", "Delete every failure with this name, after a confirmation"),
+    yes: toggle("yes", "Skip the confirmation of --all"),
     json: Output.flag,
     ...Connect.flags
   },
-  Connect.handler(Effect.fnUntraced(function*(cluster, { id, json, name }) {
+  Connect.handler(Effect.fnUntraced(function*(cluster, { json, name, yes, ...selector }) {
+    const id = yield* idOf(selector)
     const target = yield* targetOf(cluster)
-    const { failure, values, warnings } = yield* fromEach(
-      (yield* loadSources).all(),
-      (source) => source.remove?.(target, name, id) ?? Effect.succeed(nothingRemoved)
-    )
-    const deleted = values.flatMap((removal) => removal.deleted)
-    const refusals = values.flatMap((removal) => removal.refusals).join("; ")
+    const sources = (yield* loadSources).all()
+    if (id === undefined) return yield* AllFailures.run(target, sources, { action: "delete", name, json, asks: !yes })
+    const { failure, values, warnings } = yield* fromEach(sources, (source) => source.delete(target, name, id))
+    const { changed: deleted, refusals } = merged(values)
     if (deleted.length === 0) {
       const notFound = `found no job, workflow or entity ${name} with ID ${id}`
-      return yield* failure ?? (refusals === "" ? absent(notFound, warnings) : nothingChanged(escaped(refusals)))
+      return yield* failure ?? (refusals === "" ? absent(notFound, warnings) : nothingChanged(refusals))
     }
     yield* Output.print(json, escaped(`Deleted ${name} ${id}.`), { deleted })
     // Work with the same name and ID may remain in another source.
-    if (refusals !== "") return yield* new Failure({ code: 1, sentence: escaped(refusals) })
+    if (refusals !== "") return yield* new Failure({ code: 1, sentence: refusals })
     if (warnings.length > 0) return yield* new Failure({ code: 1 })
   }))
 ).pipe(
-  Command.withShortDescription("Delete a job or a workflow"),
+  Command.withShortDescription("Delete a job, a workflow or an item of an outbox"),
   Command.withDescription(
-    "Deletes a dead letter of Outbox, a job of SqlQueue, or a job, a workflow or an entity's requests in "
-      + "@effect-raft/stores, with its payload and results. "
-      + `Running work is refused. This cannot be undone. ${HelpText.exitCodes}`
+    "Deletes an item of Outbox, a job of SqlQueue, a failure of ReplicatedCron, or a job, a workflow or an entity's "
+      + "requests in @effect-raft/stores, with its payload and results. A running item of an outbox is interrupted, "
+      + `and other running work is refused. This cannot be undone. ${HelpText.exitCodes}`
   ),
-  Command.withExamples([{ command: "effect-raft delete mail welcome-17", description: "Delete a failed job" }])
+  Command.withExamples([
+    { command: "effect-raft delete mail welcome-17", description: "Delete a failed job" },
+    { command: "effect-raft delete mail --all", description: "Delete all failed jobs of a queue" }
+  ])
 )

@@ -1,15 +1,19 @@
 /** The queues of `Outbox.schema`. These are an operator's requests, which a node's `allows` does not limit. */
 import * as OutboxOverview from "effect-raft/integration/OutboxOverview"
+import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
-import { nothingRemoved, type Source, type Target } from "./source.ts"
+import { type Action, type Selection, type Source, type Target, unchanged } from "./source.ts"
 
 const kind = "outbox"
 
 /** How many of a queue's newest dead letters are listed. */
 const maxListed = 200
+
+/** An item that has not failed is listed as blocked once it has been due for this many milliseconds. */
+const longRun = 60_000
 
 interface Queue {
   readonly service: string
@@ -31,52 +35,126 @@ const queuesOf = ({ statuses }: Target): ReadonlyArray<Queue> => {
   return [...queues.values()]
 }
 
-const listingOf = Effect.fnUntraced(function*({ operator }: Target, { field, name, nodes, service }: Queue) {
-  const reply = yield* operator.call({
-    service,
-    name: OutboxOverview.namesOf(field).overview,
-    payload: { limit: maxListed, isBackwards: true },
-    consistency: "stale",
-    nodes
-  })
-  const { dead, deadLetters, oldestWaiting, running, waiting } = yield* Schema.decodeUnknownEffect(
-    OutboxOverview.overview.success
-  )(Result.merge(reply))
+/** Calls one of the queue's operations, and decodes its reply. */
+const call = <A>(
+  { operator }: Target,
+  { field, nodes, service }: Queue,
+  operation: keyof ReturnType<typeof OutboxOverview.namesOf>,
+  { success }: { readonly success: Schema.Codec<A, unknown> },
+  request: { readonly payload: Schema.Json; readonly consistency?: "stale"; readonly mayWrite?: true }
+) =>
+  Effect.flatMap(
+    operator.call({ service, name: OutboxOverview.namesOf(field)[operation], nodes, ...request }),
+    (reply) => Schema.decodeUnknownEffect(success)(Result.merge(reply))
+  )
+
+const listingOf = Effect.fnUntraced(function*(target: Target, queue: Queue) {
+  const { name } = queue
+  const { dead, deadLetters, heads, oldestWaiting, running, waiting } = yield* call(
+    target,
+    queue,
+    "overview",
+    OutboxOverview.overview,
+    {
+      payload: { limit: maxListed, isBackwards: true },
+      consistency: "stale"
+    }
+  )
   const now = yield* Clock.currentTimeMillis
   return {
     work: { kind, name, waiting, running, failed: dead, oldestWaitingMillis: oldestWaiting } as const,
     failures: deadLetters.map(({ cause, failedAgo, id }) =>
       ({ kind, name, id: String(id), at: Math.round(now - failedAgo), why: cause }) as const
+    ),
+    blocked: (heads?.oldest ?? []).filter(({ blockedFor, cause }) => cause !== null || blockedFor >= longRun).map(
+      ({ attempts, blockedFor, cause, dueIn, id }) =>
+        ({ kind, name, id: String(id), blockedMillis: blockedFor, attempts, dueInMillis: dueIn, why: cause }) as const
     )
   }
 })
 
-const change = Effect.fnUntraced(function*(target: Target, action: "delete" | "retry", name: string, id: string) {
-  const queue = queuesOf(target).find((each) => each.name === name)
-  if (queue === undefined || !/^[1-9]\d{0,14}$/.test(id)) return "NotFound"
-  const reply = yield* target.operator.call({
-    service: queue.service,
-    name: OutboxOverview.namesOf(queue.field)[action],
-    payload: { id: Number(id) },
-    mayWrite: true,
-    nodes: queue.nodes
+/** Below this level, a member may run 0.13.0, whose commands change one dead letter each. */
+const isFinalized = ({ statuses }: Target): boolean =>
+  statuses.some(({ featureLevel }) => featureLevel >= OutboxOverview.itemsLevel)
+
+type Outcome = OutboxOverview.Outcome | "NotDead"
+
+const change = Effect.fnUntraced(function*(
+  target: Target,
+  queue: Queue,
+  action: Action,
+  payload: typeof OutboxOverview.changeItems.payload.Type
+) {
+  const outcomes: ReadonlyArray<Outcome> = isFinalized(target)
+    ? yield* call(target, queue, `${action}Items`, OutboxOverview.changeItems, { payload, mayWrite: true })
+    : yield* Effect.forEach(
+      payload.ids,
+      (id) => call(target, queue, action, OutboxOverview.change, { payload: { id }, mayWrite: true })
+    )
+  return outcomes
+})
+
+const refusals = {
+  NotDead:
+    `is not a dead letter. Changing other items needs feature level ${OutboxOverview.itemsLevel}: upgrade all members, and run \`effect-raft finalize\``,
+  Running: "is already running",
+  Behind: "waits behind an earlier item of its group. Retry or delete that item, which `effect-raft work` lists"
+}
+
+const changeOne = (action: Action): Source[Action] =>
+  Effect.fnUntraced(function*(target, name, id) {
+    const queue = queuesOf(target).find((each) => each.name === name)
+    if (queue === undefined || !/^[1-9]\d{0,14}$/.test(id)) return unchanged
+    const [outcome = "NotFound"] = yield* change(target, queue, action, { ids: [Number(id)], isDeadOnly: false })
+    if (outcome === "NotFound") return unchanged
+    return outcome === "Done"
+      ? { changed: [{ kind, name, id }], refusals: [] }
+      : { changed: [], refusals: [`item ${id} of ${name} ${refusals[outcome]}`] }
   })
-  return yield* Schema.decodeUnknownEffect(OutboxOverview.change.success)(Result.merge(reply))
+
+const deadIdsAfter = Effect.fnUntraced(function*(target: Target, queue: Queue, after: number) {
+  if (isFinalized(target)) return yield* call(target, queue, "deadIds", OutboxOverview.deadIds, { payload: { after } })
+  const payload = { limit: maxListed, after }
+  return (yield* call(target, queue, "overview", OutboxOverview.overview, { payload })).deadLetters.map(({ id }) => id)
+})
+
+const selectionOf = Effect.fnUntraced(function*(target: Target, queue: Queue) {
+  const ids: Array<number> = []
+  // Items may keep dying meanwhile, so the listing ends with the newest dead letter at its start.
+  const { deadLetters } = yield* call(target, queue, "overview", OutboxOverview.overview, {
+    payload: { limit: 1, isBackwards: true }
+  })
+  const last = deadLetters[0]?.id ?? 0
+  for (let after = 0; after < last;) {
+    const page = yield* deadIdsAfter(target, queue, after)
+    ids.push(...page.filter((id) => id <= last))
+    after = page.at(-1) ?? last
+  }
+  const selection: Selection = {
+    kind,
+    count: ids.length,
+    apply: Effect.fnUntraced(function*(action, onBatch) {
+      for (const batch of Arr.chunksOf(ids, isFinalized(target) ? OutboxOverview.maxLimit : 1)) {
+        const outcomes = yield* change(target, queue, action, { ids: batch, isDeadOnly: true })
+        onBatch(outcomes.filter((outcome) => outcome === "Done").length)
+      }
+    })
+  }
+  return selection
 })
 
 export const source: Source = {
   title: "the queues of Outbox",
   list: Effect.fnUntraced(function*(target) {
     const listings = yield* Effect.forEach(queuesOf(target), (queue) => listingOf(target, queue))
-    return { work: listings.map(({ work }) => work), failures: listings.flatMap(({ failures }) => failures) }
+    return {
+      work: listings.map(({ work }) => work),
+      failures: listings.flatMap(({ failures }) => failures),
+      blocked: listings.flatMap(({ blocked }) => blocked)
+    }
   }),
-  retry: (target, name, id) =>
-    Effect.map(change(target, "retry", name, id), (result) => result === "Done" ? [{ kind, name, id }] : []),
-  remove: (target, name, id) =>
-    Effect.map(change(target, "delete", name, id), (result) => {
-      if (result === "NotFound") return nothingRemoved
-      return result === "Done"
-        ? { deleted: [{ kind, name, id }], refusals: [] }
-        : { deleted: [], refusals: [`item ${id} of ${name} is not a dead letter. Only its service can cancel it`] }
-    })
+  retry: changeOne("retry"),
+  delete: changeOne("delete"),
+  select: (target, name) =>
+    Effect.forEach(queuesOf(target).filter((queue) => queue.name === name), (queue) => selectionOf(target, queue))
 }

@@ -26,22 +26,48 @@ export interface Work extends Omit<Overview.Work, "done" | "kind">, Origin {
 
 export interface FailedWork extends Omit<Overview.Failure, "kind">, Origin {}
 
+/** An item of an outbox that is failing or has run for long. The rest of its group waits for it. */
+export interface BlockedWork extends Origin {
+  readonly name: string
+  readonly id: string
+  /** The time since its first failure. Without one, it is the time since the item became due. */
+  readonly blockedMillis: number
+  readonly attempts: number
+  /** The time until its next attempt; null while one runs. */
+  readonly dueInMillis: number | null
+  /** The cause of its last failure. */
+  readonly why: string | null
+}
+
 export interface Listing {
   readonly work: ReadonlyArray<Work>
   readonly failures: ReadonlyArray<FailedWork>
+  readonly blocked?: ReadonlyArray<BlockedWork>
 }
 
 export const empty: Listing = { work: [], failures: [] }
 
 export type Item = Pick<FailedWork, "id" | "kind" | "name" | "table">
 
-export interface Removal {
-  readonly deleted: ReadonlyArray<Item>
+export type Action = "retry" | "delete"
+
+export interface Changes {
+  readonly changed: ReadonlyArray<Item>
   /** One sentence for each item that was found and kept. */
   readonly refusals: ReadonlyArray<string>
 }
 
-export const nothingRemoved: Removal = { deleted: [], refusals: [] }
+export const unchanged: Changes = { changed: [], refusals: [] }
+
+/** Receives the result of each batch: how many failures it has changed, and a sentence for each that it has kept. */
+export type OnBatch = (count: number, refusals?: ReadonlyArray<string>) => void
+
+/** The failures that some work had when they were listed. Later ones are left alone, so `apply` always ends. */
+export interface Selection extends Origin {
+  readonly count: number
+  /** Goes through them in their original order, one bounded batch at a time. Skips those that are no longer failed. */
+  readonly apply: (action: Action, onBatch: OnBatch) => Request<void>
+}
 
 /** A cluster, and its members that hold data and have responded. */
 export interface Target extends Cluster {
@@ -52,16 +78,17 @@ export interface Target extends Cluster {
 /** The cluster runs a source, but this installation or the members' settings do not give access to it. */
 export class Skipped extends Data.TaggedError("Skipped")<{ readonly message: string }> {}
 
-type Request<A> = Effect.Effect<A, Skipped | { readonly message: string }, Scope>
+export type Request<A> = Effect.Effect<A, Skipped | { readonly message: string }, Scope>
 
 /** A source that the cluster does not run has no work. */
 export interface Source {
   /** Names the work in a message. */
   readonly title: string
   readonly list: (target: Target) => Request<Listing>
-  readonly retry: (target: Target, name: string, id: string) => Request<ReadonlyArray<Item>>
-  /** Absent if the source keeps no payloads. */
-  readonly remove?: (target: Target, name: string, id: string) => Request<Removal>
+  readonly retry: (target: Target, name: string, id: string) => Request<Changes>
+  readonly delete: (target: Target, name: string, id: string) => Request<Changes>
+  /** Work with this name that has no failures has a selection too. */
+  readonly select: (target: Target, name: string) => Request<ReadonlyArray<Selection>>
 }
 
 /** How long the other members may take to respond after the first one, in milliseconds. */

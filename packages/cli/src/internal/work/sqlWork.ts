@@ -1,10 +1,14 @@
 /** The jobs of `SqlQueue`, in every table that has its schema. */
+import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as DataMembers from "../console/dataMembers.ts"
 import { sqlPart } from "../diagnostics/recoveryReach.ts"
-import { empty, messageOf, nothingRemoved, Skipped, type Source, type Target } from "./source.ts"
+import { empty, messageOf, type Selection, Skipped, type Source, type Target, unchanged } from "./source.ts"
 
 const kind = "queue"
+
+/** The most jobs in one write. */
+const batchSize = 1000
 
 const runsSql = ({ statuses }: Target): boolean =>
   statuses.some(({ parts = [] }) => parts.some(({ id }) => id === sqlPart))
@@ -41,17 +45,32 @@ export const source: Source = {
     }
   }),
   retry: Effect.fnUntraced(function*(target, name, id) {
-    if (!runsSql(target)) return []
+    if (!runsSql(target)) return unchanged
     const { session, SqlOperator } = yield* open(target, true)
-    return (yield* SqlOperator.retryJob(session, name, id)).map((table) => ({ kind, name, id, table }))
+    const tables = yield* SqlOperator.retryJob(session, name, id)
+    return { changed: tables.map((table) => ({ kind, name, id, table })), refusals: [] }
   }),
-  remove: Effect.fnUntraced(function*(target, name, id) {
-    if (!runsSql(target)) return nothingRemoved
+  delete: Effect.fnUntraced(function*(target, name, id) {
+    if (!runsSql(target)) return unchanged
     const { session, SqlOperator } = yield* open(target, true)
     const { deleted, running } = yield* SqlOperator.deleteJob(session, name, id)
     return {
-      deleted: deleted.map((table) => ({ kind, name, id, table })),
+      changed: deleted.map((table) => ({ kind, name, id, table })),
       refusals: running.map((table) => `cannot delete ${name} ${id} from ${table}: a worker holds it. Wait for it`)
     }
+  }),
+  select: Effect.fnUntraced(function*(target, name) {
+    if (!runsSql(target)) return []
+    const { session, SqlOperator } = yield* open(target, true)
+    return (yield* SqlOperator.failedJobs(session, name)).map(({ sequences, table }): Selection => ({
+      kind,
+      table,
+      count: sequences.length,
+      apply: Effect.fnUntraced(function*(action, onBatch) {
+        for (const batch of Arr.chunksOf(sequences, batchSize)) {
+          onBatch(yield* SqlOperator.changeFailedJobs(session, action, table, batch))
+        }
+      })
+    }))
   })
 }

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Metric, Redacted, Schedule, Schema } from "effect"
-import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
+import { Locks, Outbox, type Raft, RaftConfig, Replicated } from "effect-raft"
 import * as WorkCluster from "./WorkCluster.ts"
 
 const Mails = Outbox.schema(Schema.Struct({ to: Schema.String, key: Schema.Redacted(Schema.String) }))
@@ -73,16 +73,14 @@ it.effect("an operator lists, retries and deletes dead letters, whatever the nod
   }))
 })
 
-it.effect("an item ages from its arrival without a worker, cannot be deleted, and is listed without a quorum", () =>
+it.effect("an item ages from its arrival without a worker, and is listed without a quorum", () =>
   WorkCluster.run(Effect.gen(function*() {
     const { cli, n1, n2 } = yield* WorkCluster.make(node)
     yield* Effect.sleep("5 minutes")
     yield* Effect.provide(place("ann"), n1.services)
     yield* Effect.sleep("100 seconds")
     assert.closeTo(yield* gauge("work_oldest_waiting_seconds"), 85, 16)
-    const { code, err } = yield* cli("delete", name, "1")
-    assert.strictEqual(code, 2)
-    assert.include(err, "is not a dead letter")
+    assert.strictEqual(yield* gauge("work_oldest_blocked_seconds"), 0)
     yield* Effect.all([n1.stop, n2.stop])
     const [work] = JSON.parse((yield* cli("work", "--json")).out).work
     assert.strictEqual(work.waiting, 1)
@@ -105,5 +103,84 @@ it.effect("an item of the initial state is not as old as the epoch, and hides no
       yield* Effect.provide(place("ann"), n1.services)
       assert.closeTo(yield* Effect.delay(age, "20 seconds"), expected, 2000)
     }
+  }))
+})
+
+it.effect("an operator sees a failing and a hung item, runs the first now, and skips the second", () => {
+  const sent: Array<string> = []
+  let isDown = true
+  const mailer = Outbox.layer({
+    service: Orders,
+    queue: "mails",
+    retry: Schedule.spaced("1 hour"),
+    execute: ({ to }, { id }) =>
+      id === 3 ? Effect.never : isDown ? Effect.fail("no \u001b[2Jroute") : Effect.sync(() => sent.push(`${to} ${id}`))
+  })
+  return WorkCluster.run(Effect.gen(function*() {
+    const { cli, n1 } = yield* WorkCluster.make((options) => Layer.provideMerge(mailer, node(options)))
+    const blocked = gauge("work_oldest_blocked_seconds")
+    const refusal = (id: string) => Effect.map(cli("retry", name, id), ({ code, err }) => `${code} ${err}`)
+    yield* Effect.provide(place("ann", "ann"), n1.services)
+    yield* Effect.sleep("35 seconds")
+    assert.closeTo(yield* blocked, 20, 16)
+    yield* Effect.provide(place("bob", "bob"), n1.services)
+    assert.notMatch((yield* cli("work")).out, /running +-/)
+    yield* Effect.sleep("65 seconds")
+    const { out } = yield* cli("work")
+    assert.match(out, /mails +1 +1m 4\ds +1 +in 58m \d+s +.*no \\u001b\[2Jroute\n.*mails +3 +1m \ds +0 +running +-$/)
+    assert.match(yield* refusal("2"), /^2 .* waits behind an earlier item/)
+    assert.match(yield* refusal("3"), /^2 .* is already running/)
+
+    isDown = false
+    assert.strictEqual((yield* cli("retry", name, "1")).code, 0)
+    yield* Effect.sleep("31 seconds")
+    assert.deepStrictEqual(sent, ["ann 1", "ann 2"])
+    assert.closeTo(yield* blocked, 65, 35)
+    assert.strictEqual((yield* cli("delete", name, "3")).code, 0)
+    yield* Effect.sleep("31 seconds")
+    assert.deepStrictEqual([sent, yield* blocked], [["ann 1", "ann 2", "bob 4"], 0])
+  }))
+})
+
+it.effect("below level 6, only dead letters change, and the members refuse the new commands", () => {
+  const mailer = Outbox.layer({
+    service: Orders,
+    queue: "mails",
+    retry: Schedule.recurs(0),
+    execute: ({ to }) => to === "bob" ? Effect.never : Effect.fail("down")
+  })
+  const atLevel5 = (options: Raft.Options) =>
+    Layer.provide(Layer.provideMerge(mailer, node(options)), RaftConfig.layer({ featureLevel: 5 }))
+  return WorkCluster.run(Effect.gen(function*() {
+    const { cli, n1 } = yield* WorkCluster.make(atLevel5)
+    yield* Effect.provide(place("ann", "ann", "bob", "bob"), n1.services)
+    yield* Effect.sleep("1 second")
+    assert.strictEqual((yield* cli("delete", name, "--all", "--yes")).out, `Deleted 2 failures of ${name}.`)
+    const refused = yield* cli("delete", name, "4")
+    assert.match(`${refused.code} ${refused.err}`, /^2 .*run `effect-raft finalize`/)
+    const direct = yield* cli("call", "--write", "app/Orders", "mails.delete2", `{"ids":[4],"isDeadOnly":false}`)
+    assert.include(direct.err, "is postponed")
+    assert.strictEqual((yield* cli("finalize")).code, 0)
+    assert.deepInclude(yield* cli("delete", name, "4"), { code: 0, err: "" })
+  }))
+})
+
+it.effect("a member without `allowsRemoteChanges` lists dead letters, and changes none", () => {
+  const mailer = Outbox.layer({
+    service: Orders,
+    queue: "mails",
+    retry: Schedule.recurs(0),
+    execute: () => Effect.fail("down")
+  })
+  return WorkCluster.run(Effect.gen(function*() {
+    const { cli, n1 } = yield* WorkCluster.make((options) =>
+      Layer.provideMerge(mailer, node({ ...options, allowsRemoteChanges: false }))
+    )
+    yield* Effect.provide(place("ann"), n1.services)
+    yield* Effect.sleep("1 second")
+    const { code, err, out } = yield* cli("delete", name, "--all", "--yes")
+    assert.deepStrictEqual([code, out], [1, `Deleted 0 of 1 failure of ${name}.`])
+    assert.include(err, "allowsRemoteChanges")
+    assert.strictEqual(JSON.parse((yield* cli("work", "--json")).out).work[0].failed, 1)
   }))
 })

@@ -66,6 +66,9 @@ const stored = <A, I>(kind: string, schema: Schema.Codec<A, I>, empty: A) => {
 export const record = stored<CronRecord, CronRecord>("record", CronRecord, { failures: [] })
 export const requests = stored<Requests, Requests>("retry", Requests, [])
 
+/** The failures that an operator has deleted. The name has the prefix of a record, so that 0.13.0 reserves it too. */
+export const deletions = stored<Requests, Requests>(`record ${prefix}deleted`, Requests, [])
+
 export const isRequested = (failure: Failure, wanted: Requests): boolean =>
   wanted.some(({ at, failedAt }) => at === failure.at && failedAt === failure.failedAt)
 

@@ -17,6 +17,8 @@ export interface WorkSample {
   readonly done?: number
   /** How long the oldest waiting job has been due; 0 if no job is due. */
   readonly oldestWaiting?: number | undefined
+  /** For an outbox: the longest time for which the first item of a group has been failing or running. */
+  readonly oldestBlocked?: number | undefined
   readonly lastSuccess?: number | undefined
 }
 
@@ -27,6 +29,8 @@ const descriptions = {
   work:
     "Number of requests, workflows, cron job runs and items of queues and outboxes that are waiting, running, failed or done",
   work_oldest_waiting_seconds: "Time for which a queue's oldest waiting job has been due; 0 if no job is due",
+  work_oldest_blocked_seconds:
+    "Longest time for which an outbox's item has been failing or running, while the rest of its group waits",
   work_last_success_timestamp_seconds: "Unix time at which a run of a cron job last succeeded"
 }
 
@@ -44,11 +48,12 @@ const gauge = (
   get: () => ({ value })
 })
 
-const seriesOf = ({ kind, lastSuccess, name, oldestWaiting, table, ...counts }: WorkSample) => {
+const seriesOf = ({ kind, lastSuccess, name, oldestBlocked, oldestWaiting, table, ...counts }: WorkSample) => {
   const labels = { kind, name, ...table !== undefined && { table } }
   return [
     ...states.flatMap((state) => counts[state] === undefined ? [] : gauge("work", counts[state], { ...labels, state })),
     ...oldestWaiting === undefined ? [] : [gauge("work_oldest_waiting_seconds", oldestWaiting / 1000, labels)],
+    ...oldestBlocked === undefined ? [] : [gauge("work_oldest_blocked_seconds", oldestBlocked / 1000, labels)],
     ...lastSuccess === undefined ? [] : [gauge("work_last_success_timestamp_seconds", lastSuccess / 1000, labels)]
   ]
 }

@@ -35,9 +35,9 @@ const isAbandoned = ({ expired, failure, ticket }: Element): boolean =>
   failure === undefined || expired?.at(-1) === ticket
 
 const describe = (element: Element, now: number) => {
-  const { attempts, id, queue, text, time } = element
+  const { attempts, id, place, queue, text, time } = element
   const failure = isAbandoned(element) ? "its worker's lease expired" : element.failure ?? ""
-  return { queue, id, attempts, age: now - time, failure, text: text.slice(0, pageLimits.text) }
+  return { queue, id, attempts, age: now - time, failure, text: text.slice(0, pageLimits.text), place }
 }
 
 const abandoned = (state: QueuesState, { after }: Query<"Abandoned">, now: number): Response<"Abandoned"> => {

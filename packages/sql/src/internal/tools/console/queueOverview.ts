@@ -59,15 +59,18 @@ const changesRows = Effect.fnUntraced(function*(session: Session, statement: str
   return session.totals.changes > before
 })
 
+const retrying = (
+  table: string
+) => `UPDATE ${quote(table)} SET state = 'pending', attempts = 0, acquired_at = NULL, acquired_by = NULL,
+    visible_at = datetime('now'), updated_at = datetime('now')`
+
 export const retryJob = Effect.fnUntraced(function*(session: Session, queue: string, id: string) {
   const isFailed = `id = ${literal(id)} AND queue_name = ${literal(queue)} AND state = 'failed'`
   const retried: Array<string> = []
   for (const table of yield* tablesOf(session)) {
     // A wrong name or ID must write nothing to the log.
     if (!(yield* hasJob(session, table, isFailed))) continue
-    const update = `UPDATE ${quote(table)} SET state = 'pending', attempts = 0, acquired_at = NULL, acquired_by = NULL,
-      visible_at = datetime('now'), updated_at = datetime('now') WHERE ${isFailed}`
-    if (yield* changesRows(session, update)) retried.push(table)
+    if (yield* changesRows(session, `${retrying(table)} WHERE ${isFailed}`)) retried.push(table)
   }
   return retried
 })
@@ -85,4 +88,30 @@ export const deleteJob = Effect.fnUntraced(function*(session: Session, queue: st
     else if (yield* exists) running.push(table)
   }
   return { deleted, running }
+})
+
+export const failedJobs = Effect.fnUntraced(function*(session: Session, queue: string) {
+  // A condition on `state` selects one of the two partial indexes.
+  const pending = `state = 'pending' AND queue_name = ${literal(queue)}`
+  const finished = `state <> 'pending' AND queue_name = ${literal(queue)}`
+  const found: Array<{ readonly table: string; readonly sequences: ReadonlyArray<number> }> = []
+  for (const table of yield* tablesOf(session)) {
+    const rows = yield* rowsOf(session, `SELECT sequence FROM ${quote(table)} WHERE ${finished} AND state = 'failed'`)
+    if (rows.length > 0 || (yield* hasJob(session, table, pending)) || (yield* hasJob(session, table, finished))) {
+      found.push({ table, sequences: rows.map(([sequence]) => Number(sequence)).sort((one, other) => one - other) })
+    }
+  }
+  return found
+})
+
+export const changeFailedJobs = Effect.fnUntraced(function*(
+  session: Session,
+  action: "retry" | "delete",
+  table: string,
+  sequences: ReadonlyArray<number>
+) {
+  const change = action === "retry" ? retrying(table) : `DELETE FROM ${quote(table)}`
+  const before = session.totals.changes
+  yield* session.run(`${change} WHERE sequence IN (${sequences.join()}) AND state = 'failed'`, () => Effect.void)
+  return session.totals.changes - before
 })
