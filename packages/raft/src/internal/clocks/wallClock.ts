@@ -18,7 +18,7 @@ export const hasTestClock = Effect.map(
 export const maxSleep = Effect.map(hasTestClock, (isTest) => isTest ? Infinity : clockTolerance)
 
 /** Also ends when it finds that the clock was set back before `earliest`. */
-export const sleepUntil = Effect.fnUntraced(function*(time: number, earliest: number = -Infinity) {
+export const sleepUntil = Effect.fnUntraced(function*(time: number, earliest = -Infinity) {
   const longest = yield* maxSleep
   for (let now = yield* Clock.currentTimeMillis; earliest <= now && now < time; now = yield* Clock.currentTimeMillis) {
     yield* Effect.sleep(Math.min(longest, time - now))

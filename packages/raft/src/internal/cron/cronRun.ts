@@ -10,6 +10,7 @@ import type { RequestError } from "../../Replicated.ts"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import { releaseBestEffort } from "../coordination/bestEffortRelease.ts"
 import { workUnder } from "../coordination/lockLease.ts"
+import { describe } from "../work/failureText.ts"
 import * as Handler from "../work/handler.ts"
 import type { Gate } from "../work/shutdown.ts"
 import { persistently, read, write } from "./cronClient.ts"
@@ -43,21 +44,35 @@ export const defaultRetry = Schedule.upTo(Schedule.exponential("1 second"), { ti
 
 const wallClock = Effect.map(Clock.currentTimeMillis, Math.floor)
 
+/** A run without a timeout is reported after this many milliseconds at the earliest. */
+const longRun = 15 * 60_000
+
+/** A default timeout would end correct long runs. A hung run stops its job, though, and must not do so silently. */
+const warnIfLong = Effect.fnUntraced(function*(name: string, cron: Cron.Cron, id: string) {
+  const now = yield* wallClock
+  yield* Effect.sleep(Math.max(longRun, Occurrences.after(cron, now) - now))
+  yield* Handler.warn(`the cron job ${name} still runs ${id}, and later occurrences wait. If it hangs, set \`timeout\``)
+  return yield* Effect.never
+})
+
 /** Runs `execute` until it succeeds or its retries end. Returns the last cause if they do. */
-const attempt = <E, R>({ execute, name, retry, timeout }: Job<E, R>, at: number, gate: Gate) => {
+const attempt = <E, R>({ cron, execute, name, retry, timeout }: Job<E, R>, at: number, gate: Gate) => {
   const id = Occurrences.idOf(at)
   const handler = Effect.scoped(Handler.call((context) => execute(DateTime.makeUnsafe(at), context)))
+  const run = timeout === Infinity
+    ? Effect.raceFirst(handler, warnIfLong(name, cron, id))
+    : Handler.within(handler, timeout)
   return gate.enter.pipe(
-    Effect.andThen(Handler.observed({ kind: "cron job", name }, id, Handler.within(handler, timeout))),
+    Effect.andThen(Handler.observed({ kind: "cron job", name }, id, run)),
     Effect.sandbox,
     // A shutdown does not wait for the next attempt.
     Effect.tapError((cause) =>
-      Effect.andThen(Handler.warn(`the cron job ${name} failed for ${id}`, cause), gate.leave)
+      Effect.andThen(Handler.warn(`the cron job ${name} failed for ${id}`, describe(cause).printable), gate.leave)
     ),
     Effect.retry(retry),
     Effect.as(undefined),
-    Effect.catch((cause) => Effect.succeed(Cause.pretty(cause))),
-    Effect.catchDefect((defect) => Effect.succeed(`its retry schedule threw: ${Cause.pretty(Cause.die(defect))}`))
+    Effect.catch((cause) => Effect.succeed(describe(cause).whole)),
+    Effect.catchDefect((defect) => Effect.succeed(`its retry schedule threw: ${describe(Cause.die(defect)).whole}`))
   )
 }
 

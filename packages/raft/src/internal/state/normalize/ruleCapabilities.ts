@@ -5,7 +5,7 @@
  * **Frozen.** Those releases apply an entry without the checks that its log has not enabled, and a replay must accept
  * the same commands.
  */
-import { secondSealCapability, sharedRowsCapability } from "../../capabilities/serviceCapabilities.ts"
+import { level6Capability, sharedRowsCapability } from "../../capabilities/serviceCapabilities.ts"
 import { isTooDeep } from "../../schema/values/depthLimit.ts"
 import { capability, type Findings, type Loss } from "./stateRule.ts"
 
@@ -31,7 +31,7 @@ export const findingsFor = (agreed: ReadonlyArray<string>): Findings => {
   return {
     invalid: undefined,
     sharesRows: agreed.includes(sharedRowsCapability),
-    comparesProperties: !agreed.includes(secondSealCapability),
+    comparesProperties: !agreed.includes(level6Capability),
     tolerated: Object.values(rejected).flat().filter((loss) => !enabled.includes(loss)),
     isTooDeep: enabled.includes("type") ? undefined : (value) => isTooDeep(value, true, true)
   }

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Chunk, Option, Schema, SchemaTransformation } from "effect"
 import { DateTime, Interval } from "luxon"
-import { secondSealCapability } from "../../../../src/internal/capabilities/serviceCapabilities.ts"
+import { level6Capability } from "../../../../src/internal/capabilities/serviceCapabilities.ts"
 import * as Normalize from "../../../../src/internal/state/normalize/normalize.ts"
 import { capabilities, findingsFor } from "../../../../src/internal/state/normalize/ruleCapabilities.ts"
 
@@ -14,7 +14,7 @@ const via = <A>(type: Schema.Codec<A>, decode: (text: string) => A, encode: (val
 const parse = (text: string) => DateTime.fromISO(text, { zone: "utc" })
 const Luxon = via(Schema.declare(DateTime.isDateTime), parse, (date) => String(date.toISO()))
 
-const store = (schema: Codec, value: unknown, agreed = [...capabilities, secondSealCapability]) =>
+const store = (schema: Codec, value: unknown, agreed = [...capabilities, level6Capability]) =>
   Normalize.make(schema.ast)(undefined, value, findingsFor(agreed))
 
 class Task extends Schema.Class<Task>("Task")({ when: Luxon }) {}

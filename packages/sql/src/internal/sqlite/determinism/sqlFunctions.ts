@@ -101,7 +101,7 @@ const binaryMath = (math: MathLibrary): Readonly<Record<string, Binary>> => ({
 export const binaryFunctions: ReadonlyArray<string> = Object.keys(binaryMath(Math))
 export const mathFunctions: ReadonlyArray<string> = Object.keys({ ...unaryMath(Math), ...binaryMath(Math) })
 
-const isNumber = /^\s*[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?\s*$/i
+const isNumber = /^\s*[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?\s*$/i
 
 /** Coerces a value to a number as SQLite does. Anything else yields NaN, which becomes NULL. */
 export const numberOf = (value: SQLOutputValue): number => {
