@@ -74,11 +74,10 @@ it.effect("when the schedule ends, the item becomes a dead letter and later item
     assert.deepStrictEqual(letters, [["bad", "bounced"], ["broken", "crashed"]])
   }))
 
-it.effect("without a schedule, an item becomes a dead letter after ten attempts", () =>
+it.effect("without a schedule, a short outage makes no item a dead letter", () =>
   Effect.map(
-    run(["bad", "a"], 250, { deadLetter: () => Effect.void }),
-    (attempts) =>
-      assert.deepStrictEqual(attempts, [...[0, 1, 3, 7, 15, 31, 63, 123, 183, 243].map((at) => `bad ${at}`), "a 243"])
+    run(["bad", "a"], 300, { deadLetter: () => Effect.void }),
+    (attempts) => assert.deepStrictEqual(attempts.map((each) => each.split(" ")[0]), Array(9).fill("bad"))
   ))
 
 it.effect("an item stays in the outbox until its dead letter is stored", () =>

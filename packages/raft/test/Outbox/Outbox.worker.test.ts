@@ -106,7 +106,7 @@ it.effect("a schedule ends after its duration, which includes the runs, and the 
     assert.closeTo(letter?.failedAgo ?? 0, 5000, 500)
   })))
 
-it.effect("a long schedule is not replayed at each failure", () =>
+it.effect("a schedule is not replayed at each failure", () =>
   scenario(Effect.fn(function*(work) {
     let [steps, attempts] = [0, 0]
     const retry = Schedule.addDelay(Schedule.recurs(99), () => Effect.sync(() => Duration.millis(Math.sign(++steps))))
@@ -114,7 +114,7 @@ it.effect("a long schedule is not replayed at each failure", () =>
     const execute = () => Effect.suspend(() => Effect.fail(++attempts))
     yield* Effect.provide(drained, Outbox.layer({ ...jobs, execute, retry }))
     assert.strictEqual(attempts, 100)
-    assert.isBelow(steps, 300)
+    assert.strictEqual(steps, 99)
   })))
 
 it.effect("an item that `onOutcome` adds to another queue has its age from that outcome", () =>

@@ -8,8 +8,8 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as BatchLimits from "../primitives/batchLimits.ts"
 import { weightOf } from "../primitives/sizeEstimate.ts"
+import { describe } from "../work/failureText.ts"
 import * as Handler from "../work/handler.ts"
-import { textOf } from "./attempt.ts"
 import type { Reply, Report, Request } from "./exchange.ts"
 
 /** The limits of the reports in a request, and of the runs in a reply. */
@@ -81,11 +81,12 @@ export class Batches {
       const culprit = first ?? next
       if (culprit === null) return Effect.die(defect)
       const { id, round } = culprit
-      const rejected: Report = { _tag: "Rejected", id, round, cause: textOf(Cause.die(defect)) }
+      const { printable, text } = describe(Cause.die(defect))
+      const rejected: Report = { _tag: "Rejected", id, round, cause: text }
       this.#reports.splice(0, reports.length, rejected)
       const why = first === undefined ? "the worker cannot receive it" : "its outcome cannot be stored"
       const message = `the outbox ${this.#name} keeps item ${id} as a dead letter, because ${why}`
-      return Handler.logError(message, Cause.die(defect))
+      return Handler.logError(message, printable)
     })
   }
 }

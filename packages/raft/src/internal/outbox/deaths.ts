@@ -1,8 +1,8 @@
 /**
  * Counts the processes that have died while they held an outbox's item.
  *
- * A holder marks its first item by acquiring a lock of its own, and releases that marker unless it dies or loses its
- * lease. The markers that remain are the count. This needs no new state, so it works at every feature level. Later
+ * A holder marks its first item by acquiring a lock of its own, and releases that marker unless it dies or is
+ * blocked. The markers that remain are the count. This needs no new state, so it works at every feature level. Later
  * items are not marked, because that would triple the writes: one that kills its process is the next holder's first
  * item.
  */
@@ -12,6 +12,7 @@ import { Locks } from "../../Locks.ts"
 import { releaseBestEffort } from "../coordination/bestEffortRelease.ts"
 import type { Gate } from "../work/shutdown.ts"
 import { defaultAttempts } from "./retries.ts"
+import type { Survive } from "./survival.ts"
 
 /** The markers of an item that a command has removed expire after this many milliseconds. */
 const markerLifetime = 7 * 24 * 60 * 60_000
@@ -26,25 +27,26 @@ export interface Deaths {
 export const uncounted: Deaths = { deaths: 0, mark: Effect.void }
 
 /** The item's marker lasts until the scope closes. */
-export const count = Effect.fnUntraced(function*(outbox: string, item: unknown, gate: Gate) {
+export const count = Effect.fnUntraced(function*(outbox: string, item: unknown, gate: Gate, survive: Survive) {
   const locks = yield* Locks
   const hash = Hash.hash(item)
   const nameOf = (death: number) => `effect-raft/outbox ${outbox} ${hash} ${death}`
-  const release = (death: number) => {
+  const unmark = (death: number) => {
     const name = nameOf(death)
-    return releaseBestEffort(
-      Effect.flatMap(
-        locks.Token({ name }),
-        (token) => token === undefined ? Effect.void : locks.Release({ name, token })
-      )
+    return Effect.flatMap(
+      locks.Token({ name }),
+      (token) => token === undefined ? Effect.void : locks.Release({ name, token })
     )
   }
+  const release = (death: number) => releaseBestEffort(unmark(death))
   let deaths = 0
+  let hasMarked = false
   yield* Effect.addFinalizer(({ _tag }) => {
     if (_tag === "Success") {
       return Effect.forEach(Array.from({ length: deaths + 1 }, (_, death) => death), release, { discard: true })
     }
-    return gate.isStopping() && deaths < defaultAttempts ? release(deaths) : Effect.void
+    if (!hasMarked) return Effect.void
+    return gate.isStopping() ? release(deaths) : survive(unmark(deaths))
   })
   // A failed request must not stop the outbox, so it only leaves this attempt uncounted.
   const isMarked = () =>
@@ -53,6 +55,9 @@ export const count = Effect.fnUntraced(function*(outbox: string, item: unknown, 
       onFailure: () => false
     })
   while (deaths < defaultAttempts && (yield* isMarked())) deaths++
-  const acquire = Effect.ignore(locks.Acquire({ name: nameOf(deaths), millis: markerLifetime, at: 0 }))
+  const acquire = Effect.suspend(() => {
+    hasMarked = true
+    return Effect.ignore(locks.Acquire({ name: nameOf(deaths), millis: markerLifetime, at: 0 }))
+  })
   return { deaths, mark: deaths < defaultAttempts ? yield* Effect.cached(acquire) : Effect.void }
 })

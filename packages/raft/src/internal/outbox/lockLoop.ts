@@ -11,6 +11,7 @@ import { graceful } from "../work/shutdown.ts"
 import type { Outbox } from "./delivery.ts"
 import { type Holder, processWithRestarts } from "./items.ts"
 import { backoffLimits, retryForever } from "./retries.ts"
+import type { Survive } from "./survival.ts"
 
 const isUnsupported = (error: unknown): error is Busy => error instanceof Busy && error.kind === "Unsupported"
 
@@ -28,10 +29,10 @@ export const compete = <R>(
   return inEmptyContext(Effect.forever(Effect.flatMap(Locks.singleton(name, process, options), backOff)))
 }
 
-export const runStream = <Item, E, R>(outbox: Outbox<Item, E, R>, options: Locks.Options) =>
+export const runStream = <Item, E, R>(outbox: Outbox<Item, E, R>, options: Locks.Options, survive: Survive) =>
   graceful(outbox.shutdownTimeout, (gate) =>
     compete(outbox.name, options, (token) => {
-      const holder: Holder = { token, gate, skips: 0, hasProgressed: false }
+      const holder: Holder = { token, gate, survive, skips: 0, hasProgressed: false }
       const items = Effect.andThen(processWithRestarts(outbox, holder), Effect.never)
       return retryForever(`watching the items of ${outbox.name}`, Effect.catchIf(items, isUnsupported, Effect.succeed))
     }))

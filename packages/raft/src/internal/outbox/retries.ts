@@ -1,15 +1,18 @@
 /** How an outbox retries: its backoff, and the errors that stop it instead. */
 import * as Cause from "effect/Cause"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Pull from "effect/Pull"
+import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
 import * as Locks from "../../Locks.ts"
 import { Fatal } from "../../RaftError.ts"
 import * as Backoff from "../../shared/Backoff.ts"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import type * as WatchObserver from "../service/watch/watchObserver.ts"
+import { describe } from "../work/failureText.ts"
 import { logError, warn } from "../work/handler.ts"
 
 export const backoffLimits = { first: 1000, longest: 60_000 }
@@ -20,8 +23,29 @@ export const backoff = Schedule.addDelay(
   ({ attempt }) => Effect.succeed(Backoff.after(backoffLimits, attempt - 1))
 )
 
-/** The number of attempts before an item goes to `deadLetter` or is reported as stuck, unless `retry` is set. */
+/** The most crashes of an item. Without `retry` and `deadLetter`, a stream is reported as stuck after as many failures. */
 export const defaultAttempts = 10
+
+const hour = 3_600_000
+
+/**
+ * The default before a dead letter: jittered backoff from 1 second to 5 minutes, which outlasts an outage of a day.
+ *
+ * At most an hour counts between two failures, so that neither a step of the clock nor a time without a worker ends it.
+ */
+export const forADay: Schedule.Schedule<void> = Schedule.fromStep(Effect.sync(() => {
+  let [failures, elapsed, previous] = [0, 0, Infinity]
+  return (now: number) => {
+    elapsed += Math.min(Math.max(0, now - previous), hour)
+    previous = now
+    if (elapsed >= 25 * hour) return Cause.done()
+    const longest = Backoff.after({ first: 1000, longest: 300_000 }, failures++)
+    return Effect.map(
+      Random.nextBetween(0.75, 1),
+      (part): [void, Duration.Duration] => [undefined, Duration.millis(Math.ceil(part * longest))]
+    )
+  }
+}))
 
 /** Ends a schedule when it throws, fails or interrupts itself, and logs the cause. Otherwise `next` would restart. */
 export const endOnDefect = <Input, R>(
@@ -67,7 +91,7 @@ export const retryOn = Effect.fnUntraced(function*<A, E, R, R2>(
     if (Exit.isSuccess(exit)) return exit
     const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
     if (error instanceof Fatal) yield* onFatal(error)
-    yield* warn(`${what} failed`, exit.cause)
+    yield* warn(`${what} failed`, describe(exit.cause).printable)
     const continues = yield* Pull.catchDone(Effect.as(step(exit.cause), true), () => Effect.succeed(false))
     if (!continues) return exit
   }

@@ -1,17 +1,21 @@
 /** Checks the options of `Outbox.layer`, and starts the worker of its queue. */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Schedule from "effect/Schedule"
+import * as Result from "effect/Result"
+import type * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type * as Locks from "../../Locks.ts"
 import * as Replicated from "../../Replicated.ts"
 import * as Registry from "../service/definition/registry.ts"
+import type { Codec } from "../service/definition/serviceDefinition.ts"
 import * as Handler from "../work/handler.ts"
 import { type Gate, graceful } from "../work/shutdown.ts"
 import * as Exchange from "./exchange.ts"
 import * as Field from "./field.ts"
 import { compete, fork } from "./lockLoop.ts"
-import { backoff, defaultAttempts, endOnDefect } from "./retries.ts"
+import { endOnDefect, forADay } from "./retries.ts"
+import * as Survival from "./survival.ts"
+import { Undecodable } from "./undecodable.ts"
 import { work, type Worker } from "./worker.ts"
 
 interface RunContext extends Handler.RunContext {
@@ -33,6 +37,16 @@ interface Options<Self, Id extends string, D extends Replicated.Definition, E, R
 
 /** One command may claim or release this many items. */
 const maxConcurrency = 10_000
+
+/** An outbox has a default timeout, because an attempt that never ends would block other items for ever. */
+export const limitsOf = ({ shutdownTimeout, timeout = "15 minutes" }: Handler.WorkOptions): Handler.Limits =>
+  Handler.limitsOf({ shutdownTimeout, timeout })
+
+/** Checking an error runs its getters, which may throw. */
+const isMatching = (schema: Codec) => {
+  const is = Schema.is(schema)
+  return (error: unknown) => Result.getOrElse(Result.try(() => is(error)), () => false)
+}
 
 /** A queue's schema adds operations to its service, which the service's type omits. */
 const hasQuery = <Self, Id extends string>(
@@ -60,15 +74,17 @@ export const start = Effect.fnUntraced(
       kind: "outbox",
       name,
       concurrency,
-      ...Handler.limitsOf(options),
-      retry: retry === undefined ? Schedule.upTo(backoff, { times: defaultAttempts - 1 }) : endOnDefect(name, retry),
+      ...limitsOf(options),
+      retry: retry === undefined ? forADay : endOnDefect(name, retry),
       execute: ({ failures, id, item }, token) => {
+        if (item instanceof Undecodable) return Effect.die(item)
         const run = Handler.call((context) => execute(item, { ...context, id, attempt: failures + 1, token }))
         return Effect.scoped(schemas.success.ast._tag === "Void" ? Effect.asVoid(run) : run)
       },
-      isDeclared: Schema.is(schemas.error),
+      isDeclared: isMatching(schemas.error),
       exchange,
       statuses: Replicated.watch(given, names.status, {}, { refreshInterval: "10 seconds" }),
+      survive: yield* Survival.make(options),
       reports: [],
       schedules: new Map()
     }

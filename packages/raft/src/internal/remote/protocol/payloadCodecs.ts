@@ -62,7 +62,7 @@ export interface Encoders {
 export const of = ({ commands, prefix = "", queries }: Described, { cached, encodeResult }: Encoders = {}) => {
   const forResult = (schema: Schema.Codec<unknown, unknown>, codec: Codec): Codec =>
     encodeResult === undefined ? codec : { ...codec, encode: (value) => encodeResult(schema, value) }
-  const operationOf = ({ name, operation: { error, payload, success, upgrade } }: Callable): Operation => {
+  const operationOf = ({ name, operation: { decodeReply, error, payload, success, upgrade } }: Callable): Operation => {
     const result = forResult(success, resultCodecOf(success))
     return {
       name: prefix + name,
@@ -70,7 +70,7 @@ export const of = ({ commands, prefix = "", queries }: Described, { cached, enco
       payloadSchema: payload,
       prune: PayloadEncoder.prunerOf(payload),
       upgrade,
-      success: result,
+      success: decodeReply === undefined ? result : { ...result, decode: decodeReply(result.decode) },
       encodeOk: cached?.(success, result.encode) ?? result.encode,
       error: error === undefined ? undefined : forResult(error, PayloadEncoder.ofValue(error))
     }

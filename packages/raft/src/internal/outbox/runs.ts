@@ -1,0 +1,38 @@
+/** The running items of one holder of the lock, which a cancellation interrupts. */
+import type * as Fiber from "effect/Fiber"
+import type { Report, Run } from "./exchange.ts"
+
+export class Runs {
+  readonly #fork: (run: Run) => Fiber.Fiber<void>
+  readonly #onCancelled: (report: Report) => void
+  readonly #fibers = new Map<number, Fiber.Fiber<void>>()
+  #cancelled: ReadonlySet<number> = new Set()
+
+  constructor(fork: (run: Run) => Fiber.Fiber<void>, onCancelled: (report: Report) => void) {
+    this.#fork = fork
+    this.#onCancelled = onCancelled
+  }
+
+  /** The IDs of the runs that have no report, including those that a lost lease has interrupted. */
+  get unreported(): Iterable<number> {
+    return this.#fibers.keys()
+  }
+
+  start(run: Run): void {
+    const { id, round } = run
+    // The status may show a cancellation before the reply with its run arrives.
+    const fiber = this.#fork(this.#cancelled.has(id) ? { ...run, isCancelled: true } : run)
+    this.#fibers.set(id, fiber)
+    fiber.addObserver(({ _tag }) => {
+      if (_tag === "Failure" && !this.#cancelled.has(id)) return
+      this.#fibers.delete(id)
+      if (_tag === "Failure") this.#onCancelled({ _tag: "Rejected", id, round, cause: "" })
+    })
+  }
+
+  cancel(ids: ReadonlyArray<number>): void {
+    // A member that lags may omit a cancellation that an earlier status has shown.
+    this.#cancelled = new Set([...ids, ...Array.from(this.#cancelled).filter((id) => this.#fibers.has(id))])
+    for (const id of ids) this.#fibers.get(id)?.interruptUnsafe()
+  }
+}
