@@ -28,11 +28,10 @@ const filesOf = (name: Tier): Array<string> =>
   files.filter((file) => tierThatRuns(file, isComplete) === name && !isolatedFiles.includes(file))
 
 /**
- * Node loads these packages itself in the search tier, which saves a sixth of its CPU time: Vitest puts a getter in
- * each call across modules. A search thus cannot replace their exports. They embed no worker. In a run of several
- * tiers, projects share their workers, which would then load two copies.
+ * Node loads these packages itself, which saves a sixth of the CPU time: Vitest puts a getter in each call across
+ * modules. A test thus cannot replace their exports, or reset them. They embed no worker.
  */
-const loadedByNode = tier === "search" ? [/\/packages\/(?:raft|stores|testing)\/src\//] : []
+const loadedByNode = [/\/packages\/(?:raft|stores|testing)\/src\//]
 
 export default defineConfig({
   // Nodes in a test's own process start their workers as installed packages do, which takes a third of the time.

@@ -10,8 +10,8 @@ it("the checksum is that of zlib, and empty input keeps the previous one", () =>
 it("loads where the functions of `process` throw, as in an edge runtime", async () => {
   const unsupported = vi.spyOn(process, "getBuiltinModule").mockImplementation(() => assert.fail("not supported"))
   try {
-    vi.resetModules()
-    const [loaded, bytes] = [await import("../../src/shared/Checksum.ts"), new Uint8Array(1000).fill(7)]
+    const url = new URL("../../src/shared/Checksum.ts?copy", import.meta.url).href
+    const [loaded, bytes] = [await import(url), new Uint8Array(1000).fill(7)]
     assert.isNotEmpty(unsupported.mock.calls)
     assert.strictEqual(loaded.crc32(bytes), crc32(bytes))
   } finally {

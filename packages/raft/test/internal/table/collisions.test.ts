@@ -1,4 +1,4 @@
-import { assert, it, vi } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { Table } from "effect-raft"
 import * as Collisions from "../../../src/internal/table/collisions.ts"
@@ -18,8 +18,7 @@ it("ignores the tables that are built before and after", () => {
 })
 
 it("sees the tables of another copy of the package", async () => {
-  vi.resetModules()
-  const copy = await import("../../../src/internal/table/collisions.ts")
+  const copy = await import(new URL("../../../src/internal/table/collisions.ts?copy", import.meta.url).href)
   assert.notStrictEqual(copy.watch, Collisions.watch)
   assert.strictEqual(copy.watch(() => build(1, 1))[1]?.count, 1)
 })
