@@ -23,7 +23,7 @@ export const backoff = Schedule.addDelay(
   ({ attempt }) => Effect.succeed(Backoff.after(backoffLimits, attempt - 1))
 )
 
-/** The most crashes of an item. Without `retry` and `deadLetter`, a stream is reported as stuck after as many failures. */
+/** The most crashes of an item. Without `retry`, a stream logs an error after as many failures. */
 export const defaultAttempts = 10
 
 const hour = 3_600_000
@@ -34,7 +34,9 @@ const hour = 3_600_000
  * At most an hour counts between two failures, so that neither a step of the clock nor a time without a worker ends it.
  */
 export const forADay: Schedule.Schedule<void> = Schedule.fromStep(Effect.sync(() => {
-  let [failures, elapsed, previous] = [0, 0, Infinity]
+  let failures = 0
+  let elapsed = 0
+  let previous = Infinity
   return (now: number) => {
     elapsed += Math.min(Math.max(0, now - previous), hour)
     previous = now

@@ -43,3 +43,23 @@ it.effect("a watch that an operator ends restarts after a second", () =>
 
 it.effect("a stream without a watch is not restarted when it ends", () =>
   Effect.map(observe(Stream.make(1, 2), 5000), ({ delays }) => assert.lengthOf(delays, 1)))
+
+it.effect("an item that blocks the stream is reported once, long before it becomes a dead letter", () =>
+  Effect.gen(function*() {
+    const lines: Array<string> = []
+    const layer = Outbox.make({
+      name: "stuck",
+      next: watch,
+      execute: () => Effect.fail("bounced"),
+      done: () => Effect.void,
+      deadLetter: () => Effect.void,
+      lease: "10 minutes"
+    }).pipe(
+      Layer.provide(RaftNode.layerMemory([Stuck.layer])),
+      Layer.provide(Logger.layer([Logger.make(({ logLevel, message }) => lines.push(`${logLevel} ${message}`))]))
+    )
+    yield* Effect.provide(Effect.sleep("15 minutes"), layer)
+    const errors = lines.filter((line) => line.startsWith("Error"))
+    assert.lengthOf(errors, 1)
+    assert.match(errors.join(), /the outbox stuck is blocked.*set `retry`/)
+  }).pipe(Effect.provide(RunningClock.layer)))
