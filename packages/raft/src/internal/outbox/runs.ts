@@ -3,14 +3,14 @@ import type * as Fiber from "effect/Fiber"
 import type { Report, Run } from "./exchange.ts"
 
 export class Runs {
-  readonly #fork: (run: Run) => Fiber.Fiber<void>
-  readonly #onCancelled: (report: Report) => void
-  readonly #fibers = new Map<number, Fiber.Fiber<void>>()
+  readonly #fork: (run: Run) => Fiber.Fiber<Report>
+  readonly #onReport: (report: Report) => void
+  readonly #fibers = new Map<number, Fiber.Fiber<Report>>()
   #cancelled: ReadonlySet<number> = new Set()
 
-  constructor(fork: (run: Run) => Fiber.Fiber<void>, onCancelled: (report: Report) => void) {
+  constructor(fork: (run: Run) => Fiber.Fiber<Report>, onReport: (report: Report) => void) {
     this.#fork = fork
-    this.#onCancelled = onCancelled
+    this.#onReport = onReport
   }
 
   /** The IDs of the runs that have no report, including those that a lost lease has interrupted. */
@@ -23,10 +23,10 @@ export class Runs {
     // The status may show a cancellation before the reply with its run arrives.
     const fiber = this.#fork(this.#cancelled.has(id) ? { ...run, isCancelled: true } : run)
     this.#fibers.set(id, fiber)
-    fiber.addObserver(({ _tag }) => {
-      if (_tag === "Failure" && !this.#cancelled.has(id)) return
+    fiber.addObserver((exit) => {
+      if (exit._tag === "Failure" && !this.#cancelled.has(id)) return
       this.#fibers.delete(id)
-      if (_tag === "Failure") this.#onCancelled({ _tag: "Rejected", id, round, cause: "" })
+      this.#onReport(exit._tag === "Success" ? exit.value : { _tag: "Rejected", id, round, cause: "" })
     })
   }
 
