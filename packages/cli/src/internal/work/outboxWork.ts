@@ -101,10 +101,12 @@ const refusals = {
   Behind: "waits behind an earlier item of its group. Retry or delete that item, which `effect-raft work` lists"
 }
 
+const isItemId = (id: string): boolean => /^[1-9]\d*$/.test(id) && Number.isSafeInteger(Number(id))
+
 const changeOne = (action: Action): Source[Action] =>
   Effect.fnUntraced(function*(target, name, id) {
     const queue = queuesOf(target).find((each) => each.name === name)
-    if (queue === undefined || !/^[1-9]\d{0,14}$/.test(id)) return unchanged
+    if (queue === undefined || !isItemId(id)) return unchanged
     const [outcome = "NotFound"] = yield* change(target, queue, action, { ids: [Number(id)], isDeadOnly: false })
     if (outcome === "NotFound") return unchanged
     return outcome === "Done"

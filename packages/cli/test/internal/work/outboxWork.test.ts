@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Metric, Redacted, Schedule, Schema } from "effect"
 import { Locks, Outbox, type Raft, RaftConfig, Replicated } from "effect-raft"
+import { TestClock } from "effect/testing"
 import * as WorkCluster from "./WorkCluster.ts"
 
 const Mails = Outbox.schema(Schema.Struct({ to: Schema.String, key: Schema.Redacted(Schema.String) }))
@@ -182,5 +183,20 @@ it.effect("a member without `allowsRemoteChanges` lists dead letters, and change
     assert.deepStrictEqual([code, out], [1, `Deleted 0 of 1 failure of ${name}.`])
     assert.include(err, "allowsRemoteChanges")
     assert.strictEqual(JSON.parse((yield* cli("work", "--json")).out).work[0].failed, 1)
+  }))
+})
+
+it.effect("the IDs that `work` lists after an election can be retried and deleted", () => {
+  const mailer = Outbox.layer({ service: Orders, queue: "mails", execute: () => Effect.fail("down") })
+  return WorkCluster.run(Effect.gen(function*() {
+    // An election raises the IDs to the date in microseconds.
+    yield* TestClock.setTime(Date.UTC(2027, 0))
+    const { cli, n1 } = yield* WorkCluster.make((options) => Layer.provideMerge(mailer, node(options)))
+    for (const target of ["n1", "n2"]) yield* cli("transfer", target)
+    yield* Effect.provide(place("ann"), n1.services)
+    const [{ id }] = JSON.parse((yield* Effect.delay(cli("work", "--json"), "3 seconds")).out).blocked
+    assert.lengthOf(id, 16)
+    assert.strictEqual((yield* cli("retry", name, "9".repeat(16))).code, 2)
+    for (const command of ["retry", "delete"]) assert.deepInclude(yield* cli(command, name, id), { code: 0, err: "" })
   }))
 })
