@@ -125,10 +125,13 @@ it.effect("an operator sees a failing and a hung item, runs the first now, and s
     yield* Effect.sleep("35 seconds")
     assert.closeTo(yield* blocked, 20, 16)
     yield* Effect.provide(place("bob", "bob"), n1.services)
-    assert.notMatch((yield* cli("work")).out, /running +-/)
+    assert.notMatch((yield* cli("work")).out, /running +none/)
     yield* Effect.sleep("65 seconds")
     const { out } = yield* cli("work")
-    assert.match(out, /mails +1 +1m 4\ds +1 +in 58m \d+s +.*no \\u001b\[2Jroute\n.*mails +3 +1m \ds +0 +running +-$/)
+    assert.match(
+      out,
+      /mails +1 +1m 4\ds +1 +in 58m \d+s +.*no \\u001b\[2Jroute\n.*mails +3 +1m \ds +0 +running +none; .*slot$/
+    )
     assert.match(yield* refusal("2"), /^2 .* waits behind an earlier item/)
     assert.match(yield* refusal("3"), /^2 .* is already running/)
 
@@ -161,6 +164,8 @@ it.effect("below level 6, only dead letters change, and the members refuse the n
     assert.match(`${refused.code} ${refused.err}`, /^2 .*run `effect-raft finalize`/)
     const direct = yield* cli("call", "--write", "app/Orders", "mails.delete2", `{"ids":[4],"isDeadOnly":false}`)
     assert.include(direct.err, "is postponed")
+    // The commands of a local client skip the admission check.
+    assert.notProperty(yield* Effect.provide(Orders.use(Effect.succeed), n1.services), "mails.delete2")
     assert.strictEqual((yield* cli("finalize")).code, 0)
     assert.deepInclude(yield* cli("delete", name, "4"), { code: 0, err: "" })
   }))
