@@ -290,8 +290,8 @@ groups:
         annotations:
           summary: "The oldest job of the queue {{ $labels.name }} has waited for {{ $value | humanizeDuration }}"
           description: >-
-            Run `effect-raft work`. If nothing runs, start a worker. If blocked items fill the slots, fix or delete
-            them. Otherwise raise `concurrency`, or add workers unless it is an outbox, which uses only one.
+            Run `effect-raft work`. If nothing runs, start a worker. If RaftOutboxIsBlocked fires too, handle that
+            first. Otherwise raise `concurrency`, or add workers unless it is an outbox, which uses only one.
 
       - alert: RaftOutboxIsBlocked
         # Other groups may succeed meanwhile, so no other alert fires.

@@ -318,8 +318,8 @@ tests:
             exp_annotations:
               summary: The oldest job of the queue mail has waited for 20m 0s
               description: >-
-                Run `effect-raft work`. If nothing runs, start a worker. If blocked items fill the slots, fix or delete
-                them. Otherwise raise `concurrency`, or add workers unless it is an outbox, which uses only one.
+                Run `effect-raft work`. If nothing runs, start a worker. If RaftOutboxIsBlocked fires too, handle that
+                first. Otherwise raise `concurrency`, or add workers unless it is an outbox, which uses only one.
 
   - name: a blocked group fires, and a short outage does not
     interval: 1m

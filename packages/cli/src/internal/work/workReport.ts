@@ -41,6 +41,9 @@ const summaryOf = (why: string): string =>
 const nextAttemptOf = ({ dueInMillis: millis }: BlockedWork): string =>
   millis === null ? "running" : millis < 1000 ? "due" : `in ${durationOf(millis)}`
 
+/** A queue does not store when a run has started, so a healthy item of a backlog looks like one that hangs. */
+const withoutError = "none; the time includes any wait for a slot"
+
 const printBlocked = ({ blocked = [] }: Listing): ReadonlyArray<string> => {
   if (blocked.length === 0) return []
   const rows = blocked.slice(0, limits.items).map((each) =>
@@ -50,7 +53,7 @@ const printBlocked = ({ blocked = [] }: Listing): ReadonlyArray<string> => {
       durationOf(each.blockedMillis),
       String(each.attempts),
       nextAttemptOf(each),
-      summaryOf(each.why ?? "-")
+      summaryOf(each.why ?? withoutError)
     ].map(escaped)
   )
   return [
