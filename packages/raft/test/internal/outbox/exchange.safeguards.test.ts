@@ -1,5 +1,6 @@
 /** The rules of a queue's state, one at a time. */
 import { assert, it } from "@effect/vitest"
+import { reportOf } from "../../../src/internal/outbox/acquittal.ts"
 import { guard } from "../../../src/internal/outbox/guard.ts"
 import { add, cancel, cancelAll, cancelGroup, get, retry, type Stored } from "../../../src/internal/outbox/queue.ts"
 import { toDates } from "../../../src/internal/outbox/times.ts"
@@ -134,4 +135,26 @@ it("a conversion to dates moves every time", () => {
     [now, ...Array.from(rows, ([, row]) => [row.dueAt, row.failedAt])],
     [105, [115, 105], [101, null]]
   )
+})
+
+it("the newest head of a jammed queue goes first only from feature level 6", () => {
+  const claimedWith = (hasLevel6: boolean) => {
+    const queue = Object.assign(new HandQueue(), { hasLevel6 })
+    for (const [at, item] of ["first", "second", "newest"].entries()) {
+      queue.write(at + 1, (jobs) => add(jobs, item, null, 0))
+    }
+    return queue.claim(100_000, { concurrency: 2 })
+  }
+  assert.deepStrictEqual([claimedWith(false), claimedWith(true)], [["first", "second"], ["first", "newest"]])
+})
+
+it("a survivor's report clears a crash only from feature level 6, and keeps the later worker's claim", () => {
+  const rowWith = (hasLevel6: boolean) => {
+    const queue = Object.assign(queueOf("a1"), { hasLevel6 })
+    for (const token of [1, 2]) queue.exchange(1, { token })
+    queue.exchange(1, { token: 1, reports: [reportOf(1)] })
+    return get(queue.stored, 1)
+  }
+  assert.deepInclude(rowWith(false), { status: "running", crashes: 1 })
+  assert.deepInclude(rowWith(true), { status: "running", crashes: 0 })
 })
