@@ -4,7 +4,8 @@
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
-import { idOf, isUserDeclared, partsOf, structOf } from "./schemaAst.ts"
+import { originalNamesOf, originalPartsOf } from "./additions.ts"
+import { idOf, isUserDeclared, structOf } from "./schemaAst.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -44,7 +45,7 @@ export const differOnlyInNames = (one: Codec, other: Codec): boolean => {
 const transformedIn = (ast: SchemaAST.AST, seen = new Set<SchemaAST.AST>()): ReadonlyArray<SchemaAST.AST> => {
   if (seen.has(ast)) return []
   if (structOf(ast) === undefined && (ast.encoding !== undefined || isUserDeclared(ast))) return [ast]
-  return partsOf(ast).flatMap((part) => transformedIn(part, seen.add(ast)))
+  return originalPartsOf(ast).flatMap((part) => transformedIn(part, seen.add(ast)))
 }
 
 /** Describes the types and field names at every stage of a schema's encoding. A repeated schema appears as a number. */
@@ -53,9 +54,9 @@ const outlineOf = (root: SchemaAST.AST): string => {
   const visit = (ast: SchemaAST.AST): unknown => {
     if (seen.has(ast)) return seen.get(ast)
     seen.set(ast, seen.size)
-    const names = ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => String(name)) : []
+    const names = ast._tag === "Objects" ? originalNamesOf(ast).map(String) : []
     const label = ast._tag === "Literal" ? String(ast.literal) : idOf(ast)
-    return [ast._tag, label, names, partsOf(ast).map(visit), ast.encoding?.map(({ to }) => visit(to))]
+    return [ast._tag, label, names, originalPartsOf(ast).map(visit), ast.encoding?.map(({ to }) => visit(to))]
   }
   return JSON.stringify(visit(Schema.toCodecJson(Schema.make<Codec>(root)).ast))
 }
@@ -73,9 +74,9 @@ const jsonOf = (
     parts.map((part) => jsonOf(part, [...ancestors, ast], budget, nameOf)).join()
   switch (ast._tag) {
     case "Objects":
-      return `{${ast.propertySignatures.map(({ name }) => JSON.stringify(nameOf(name))).join()}:${all(partsOf(ast))}}`
+      return `{${originalNamesOf(ast).map((name) => JSON.stringify(nameOf(name))).join()}:${all(originalPartsOf(ast))}}`
     case "Arrays":
-      return `[${ast.elements.length}:${all(partsOf(ast))}]`
+      return `[${ast.elements.length}:${all(originalPartsOf(ast))}]`
     case "Union":
       return `(${all(ast.types)})`
     case "Suspend":
@@ -91,5 +92,5 @@ const typesOf = (ast: SchemaAST.AST, seen: Set<SchemaAST.AST>): ReadonlyArray<st
   if (seen.has(ast)) return []
   seen.add(ast)
   const id = idOf(ast)
-  return [...id === undefined ? [] : [String(id)], ...partsOf(ast).flatMap((part) => typesOf(part, seen))]
+  return [...id === undefined ? [] : [String(id)], ...originalPartsOf(ast).flatMap((part) => typesOf(part, seen))]
 }

@@ -14,6 +14,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { isExhaustion } from "../../primitives/resourceErrors.ts"
+import { originalPartsOf } from "../../schema/ast/additions.ts"
 import { isCacheSensitive, isPlainData, partsOf, some, someLinked } from "../../schema/ast/schemaAst.ts"
 import { canGrow, isHashed, type Of, shapeOf } from "../../schema/ast/shape.ts"
 import { withoutUndeclared } from "../../schema/codec/lossless/ambiguousUnions.ts"
@@ -181,7 +182,7 @@ const ofOpaque = (ast: SchemaAST.AST): Visit => {
 export const layoutOf = (ast: SchemaAST.AST): string => {
   const shape = shapeOf(ast)
   if (shape._tag === "Class") return layoutOf(shape.struct)
-  return shape._tag === "Opaque" ? inputOf(ast) : `${shape._tag}(${partsOf(ast).map(layoutOf).join()})`
+  return shape._tag === "Opaque" ? inputOf(ast) : `${shape._tag}(${originalPartsOf(ast).map(layoutOf).join()})`
 }
 
 /** Creates the hash function for a schema. The function yields empty chunks, and finally the hash. */
