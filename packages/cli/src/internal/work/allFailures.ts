@@ -71,12 +71,15 @@ export const change = Effect.fnUntraced(function*(
   return yield* new Failure({ code: sumOf(tallies) === 0 ? 2 : 1, sentence })
 })
 
-export const run = Effect.fnUntraced(function*(target: Target, sources: ReadonlyArray<Source>, options: Options) {
-  const { action, name } = options
-  const { failure, values, warnings } = yield* fromEach(sources, (source) => source.select(target, name))
-  const selections = values.flat()
-  if (selections.length === 0) return yield* failure ?? absent(`found no work named ${name}`, warnings)
-  yield* change(selections, options, warnings)
-  // Failures with the same name may remain in another source.
-  if (failure !== undefined || action === "delete" && warnings.length > 0) return yield* new Failure({ code: 1 })
-})
+/** `unknown` is the message for a name that no source has. */
+export const run = Effect.fnUntraced(
+  function*(target: Target, sources: ReadonlyArray<Source>, options: Options, unknown: string) {
+    const { action, name } = options
+    const { failure, values, warnings } = yield* fromEach(sources, (source) => source.select(target, name))
+    const selections = values.flat()
+    if (selections.length === 0) return yield* failure ?? absent(unknown, warnings)
+    yield* change(selections, options, warnings)
+    // Failures with the same name may remain in another source.
+    if (failure !== undefined || action === "delete" && warnings.length > 0) return yield* new Failure({ code: 1 })
+  }
+)

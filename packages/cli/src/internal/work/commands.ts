@@ -66,6 +66,13 @@ const notFound = (name: string, id: string, activities: ReadonlyArray<string>): 
     : `--activity applies only to workflows, and ${name} has no failure with ID ${id} that started all of these ` +
       `activities: ${activities.join(", ")}`
 
+/** Only an outbox is declared to the cluster, so another queue without jobs cannot be told from a misspelled name. */
+const noWork = (name: string): string =>
+  `found no work named ${name}. The name is wrong, or belongs to work of which nothing is stored, such as an empty job queue`
+
+const noWorkflow = (name: string): string =>
+  `--activity applies only to workflows, and no workflow named ${name} is stored`
+
 export const retry = Command.make(
   "retry",
   {
@@ -89,7 +96,10 @@ export const retry = Command.make(
     const id = yield* idOf(selector)
     const target = yield* targetOf(cluster)
     const sources = (yield* loadSources).forRetry(activities)
-    if (id === undefined) return yield* AllFailures.run(target, sources, { action: "retry", name, json, asks: false })
+    if (id === undefined) {
+      const unknown = activities.length === 0 ? noWork(name) : noWorkflow(name)
+      return yield* AllFailures.run(target, sources, { action: "retry", name, json, asks: false }, unknown)
+    }
     const { failure, values, warnings } = yield* fromEach(sources, (source) => source.retry(target, name, id))
     const { changed: retried, refusals } = merged(values)
     if (retried.length === 0) {
@@ -129,11 +139,13 @@ export const remove = Command.make(
     const id = yield* idOf(selector)
     const target = yield* targetOf(cluster)
     const sources = (yield* loadSources).all()
-    if (id === undefined) return yield* AllFailures.run(target, sources, { action: "delete", name, json, asks: !yes })
+    if (id === undefined) {
+      return yield* AllFailures.run(target, sources, { action: "delete", name, json, asks: !yes }, noWork(name))
+    }
     const { failure, values, warnings } = yield* fromEach(sources, (source) => source.delete(target, name, id))
     const { changed: deleted, refusals } = merged(values)
     if (deleted.length === 0) {
-      const notFound = `found no job, workflow or entity ${name} with ID ${id}`
+      const notFound = `found no job, outbox item, cron failure, workflow or entity ${name} with ID ${id}`
       return yield* failure ?? (refusals === "" ? absent(notFound, warnings) : nothingChanged(refusals))
     }
     yield* Output.print(json, escaped(`Deleted ${name} ${id}.`), { deleted })

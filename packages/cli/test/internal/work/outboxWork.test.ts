@@ -191,6 +191,15 @@ it.effect("a member without `allowsRemoteChanges` lists dead letters, and change
   }))
 })
 
+it.effect("a refusal says what was looked for", () =>
+  WorkCluster.run(Effect.gen(function*() {
+    const { cli } = yield* WorkCluster.make(node)
+    assert.deepInclude(yield* cli("retry", name, "--all"), { code: 0, out: `${name} has no failures.` })
+    assert.include((yield* cli("retry", name, "--all", "--activity", "x")).err, "applies only to workflows")
+    assert.include((yield* cli("retry", "other", "--all")).err, "an empty job queue")
+    assert.include((yield* cli("delete", name, "7")).err, "outbox item")
+  })))
+
 it.effect("the IDs that `work` lists after an election can be retried and deleted", () => {
   const mailer = Outbox.layer({ service: Orders, queue: "mails", execute: () => Effect.fail("down") })
   return WorkCluster.run(Effect.gen(function*() {

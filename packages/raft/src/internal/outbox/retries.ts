@@ -31,7 +31,8 @@ const hour = 3_600_000
 /**
  * The default before a dead letter: jittered backoff from 1 second to 5 minutes, which outlasts an outage of a day.
  *
- * At most an hour counts between two failures, so that neither a step of the clock nor a time without a worker ends it.
+ * At most an hour counts between two failures, which limits the effect of a step of the clock or of a time without a
+ * worker. A worker that takes over spreads that time over all earlier failures, so more of it may count.
  */
 export const forADay: Schedule.Schedule<void> = Schedule.fromStep(Effect.sync(() => {
   let failures = 0
