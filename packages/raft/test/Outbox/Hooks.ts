@@ -46,10 +46,11 @@ export const lease = "10 minutes"
 
 export const onSoleNode = <E>(
   worker: Layer.Layer<never, never, Hooks | Locks.Locks>,
-  script: (hooks: Hooks["Service"]) => Effect.Effect<void, E, Hooks | Locks.Locks>
+  script: (hooks: Hooks["Service"]) => Effect.Effect<void, E, Hooks | Locks.Locks>,
+  layer = node
 ) =>
   TestCluster.scenario(
-    node,
+    layer,
     (cluster) => cluster.leader.run(Effect.provide(Hooks.use(script), worker)),
     { nodes: 1, config: { electionTimeout: 60_000, heartbeatInterval: 20_000 } }
   ).pipe(Effect.provide(Logger.layer([])))

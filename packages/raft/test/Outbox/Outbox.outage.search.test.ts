@@ -1,10 +1,11 @@
 /** Tests the default timeout and schedule of a queue's worker against receivers that fail or hang. */
 import { assert, it } from "@effect/vitest"
-import { Clock, Duration, Effect, Pull, Schedule } from "effect"
+import { Clock, Duration, Effect, Layer, Pull, Schedule } from "effect"
 import { Outbox } from "effect-raft"
 import * as Seeds from "../../../../test/fixtures/Seeds.ts"
+import { HashDelay } from "../../src/internal/checks/divergence/hashState.ts"
 import { forADay } from "../../src/internal/outbox/retries.ts"
-import { type Call, calls, drained, groupsOf, lease, onSoleNode } from "./Hooks.ts"
+import { type Call, calls, drained, groupsOf, lease, node, onSoleNode } from "./Hooks.ts"
 
 const [minute, hour] = [60_000, 3_600_000]
 
@@ -32,6 +33,10 @@ it.effect.each([0, 400 * hour, -400 * hour])(
   })
 )
 
+/** A node spends at most 1% of its time on hashes. In virtual time they are free, so it would hash every second. */
+const rarelyHashing: typeof node = (options) =>
+  Layer.provide(node(options), Layer.succeed(HashDelay, Effect.sleep("10 minutes")))
+
 const outage = (groups: number, perGroup: number, duration: number, failure: Effect.Effect<void, string>) => {
   const received = new Map<string, Array<number>>()
   let isDown = true
@@ -56,19 +61,19 @@ const outage = (groups: number, perGroup: number, duration: number, failure: Eff
         yield* drained
         assert.isEmpty(yield* hooks.Dead())
         for (const group of all) assert.deepStrictEqual(received.get(group), numbers)
-      })
+      }),
+      rarelyHashing
     )
 }
 
 it.effect("after an outage, all items arrive in order, and other receivers are served throughout", () => {
-  const size = Seeds.amount(100, 100, 3)
+  const size = Seeds.amount(4, 100, 3)
   return outage(10 * size, size, Seeds.amount(6, 6, 1) * hour, Effect.fail("down"))(1000)
-}, 600_000)
+})
 
 it.effect(
   "a line of heads that hang delays another receiver by at most one timeout",
-  () => outage(Seeds.amount(1000, 1000, 100), 2, Seeds.amount(6, 6, 1) * hour, Effect.never)(15 * minute),
-  600_000
+  () => outage(Seeds.amount(1000, 1000, 100), 2, Seeds.amount(6, 6, 1) * hour, Effect.never)(15 * minute)
 )
 
 it.effect("a line of heads that fail slowly delays another receiver by at most one failure", () =>
