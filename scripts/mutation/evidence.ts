@@ -8,7 +8,7 @@ import { existsSync, globSync, readFileSync, rmSync } from "node:fs"
 import { basename, dirname, join, relative, sep } from "node:path"
 import { type Area, areaOf, type Mutant } from "../mutants/Mutant.ts"
 import { runNode } from "../runners/runNode.ts"
-import { tierOf } from "../runners/tiers.ts"
+import { tierThatRuns } from "../runners/tiers.ts"
 
 export interface Layer {
   readonly name: string
@@ -167,7 +167,7 @@ export const filesOf = (
   const named = layer.isNear === true && test !== undefined ? [test] : []
   return globSync([...layer.files, ...named], { cwd: root })
     .map((found) => found.split(sep).join("/"))
-    .filter((found) => tierOf(found) !== "release")
+    .filter((found) => tierThatRuns(found, false) !== "release")
     .filter((found) => {
       const isNamedAfter = basename(found).split(".")[0]?.toLowerCase() === own
       if (layer.isNear !== true) return !isEngine || !isNamedAfter

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { mutants } from "../mutants/all.ts"
 import { applyTo } from "../mutants/Mutant.ts"
-import { tierOf } from "../runners/tiers.ts"
+import { tierThatRuns } from "../runners/tiers.ts"
 import * as Findings from "./findings.ts"
 
 const root = new URL("../../", import.meta.url)
@@ -18,7 +18,7 @@ describe("the mutants", () => {
   it("were each killed by a test file that CI runs", () => {
     const { mutants: rows } = Findings.read(fileURLToPath(new URL("docs/internals/scoreboard/mutants.json", root)))
     const runsInCi = (file: string | null) =>
-      file !== null && tierOf(file) !== "release" && existsSync(new URL(file, root))
+      file !== null && tierThatRuns(file, false) !== "release" && existsSync(new URL(file, root))
     const killed = rows.filter(({ findings }) => Object.values(findings).some(({ test }) => runsInCi(test)))
     const others = mutants.filter(({ name, survives }) =>
       survives === undefined && !killed.some((row) => row.name === name)

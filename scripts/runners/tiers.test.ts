@@ -1,7 +1,7 @@
 /** Tests which tiers and files each kind of run selects. */
 import { assert, it } from "@effect/vitest"
 import { existsSync } from "node:fs"
-import { runTiers, sampledSearches, selectTiers, type Tier, tiers, tierThatRuns } from "./tiers.ts"
+import { leftToCompleteRun, runTiers, sampledSearches, selectTiers, type Tier, tiers, tierThatRuns } from "./tiers.ts"
 
 it("the two commands of CI run each tier once, apart from the release tier", () => {
   assert.deepStrictEqual([...selectTiers("unit", false), ...selectTiers("others", false), "release"], [...tiers])
@@ -13,6 +13,12 @@ it("the complete run has every tier", () => {
 
 it("a tier can be selected by its name, and an unknown name selects none", () => {
   assert.deepStrictEqual([selectTiers("release", false), selectTiers("units", true)], [["release"], []])
+})
+
+it.each(leftToCompleteRun)("%s runs in its own tier, but only in the complete run", (file) => {
+  assert.isTrue(existsSync(new URL(`../../${file}`, import.meta.url)))
+  assert.strictEqual(tierThatRuns(file, false), "release")
+  assert.include(file, `.${tierThatRuns(file, true)}.test.ts`)
 })
 
 it.each(sampledSearches)("%s is sampled in the unit tier, and complete in the search tier", (file) => {

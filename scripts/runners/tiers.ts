@@ -26,9 +26,30 @@ export const sampledSearches: ReadonlyArray<string> = [
   "test/wholenode/wholenode.search.test.ts"
 ]
 
+/** The long tests that only the complete run has. */
+export const leftToCompleteRun: ReadonlyArray<string> = [
+  // These combine operations that shorter tests cover singly.
+  "examples/accounts/test/accounts.compat.test.ts",
+  "examples/auctions/test/readme.system.test.ts",
+  "examples/websocket/test/readme.system.test.ts",
+  "test/deploys/growth.system.test.ts",
+  "test/mixed/sqlOperations.system.test.ts",
+  "test/routine/routine.compat.test.ts",
+  // These test the project's own tools, or run a long build of another project's.
+  "examples/maelstrom/test/linearizability.system.test.ts",
+  "examples/maelstrom/test/restart.system.test.ts",
+  "scripts/mutation/mutate.system.test.ts",
+  "scripts/mutation/removals.system.test.ts",
+  "scripts/pages/site.package.test.ts",
+  "test/stacks/next.package.test.ts"
+]
+
 /** The one tier that runs a file. With all of its seeds, a sampled search is too long for the unit tier. */
-export const tierThatRuns = (file: string, isComplete: boolean): Tier =>
-  !isComplete && sampledSearches.includes(file) ? "unit" : tierOf(file)
+export const tierThatRuns = (file: string, isComplete: boolean): Tier => {
+  if (isComplete) return tierOf(file)
+  if (leftToCompleteRun.includes(file)) return "release"
+  return sampledSearches.includes(file) ? "unit" : tierOf(file)
+}
 
 /**
  * Whether a system test steps through code in V8's debugger, as `killsAtEachStatement` does. Such a file gets a new
