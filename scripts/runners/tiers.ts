@@ -28,20 +28,35 @@ export const sampledSearches: ReadonlyArray<string> = [
 
 /** The long tests that only the complete run has. */
 export const leftToCompleteRun: ReadonlyArray<string> = [
-  // These combine operations that shorter tests cover singly.
-  "examples/accounts/test/accounts.compat.test.ts",
-  "examples/auctions/test/readme.system.test.ts",
-  "examples/websocket/test/readme.system.test.ts",
+  // These combine or repeat what shorter tests cover.
+  "packages/testing/test/ReleaseTest.branches.search.test.ts",
+  "packages/testing/test/ReleaseTest.coverage.search.test.ts",
+  "packages/testing/test/ReleaseTest.guide.search.test.ts",
+  "packages/testing/test/ReleaseTest.oracle.search.test.ts",
+  "test/deploys/edits.search.test.ts",
   "test/deploys/growth.system.test.ts",
+  "test/deploys/recipes.search.test.ts",
   "test/mixed/sqlOperations.system.test.ts",
+  "test/operations/watchMode.system.test.ts",
   "test/routine/routine.compat.test.ts",
-  // These test the project's own tools, or run a long build of another project's.
+  // These run an example from end to end.
+  "examples/accounts/test/accounts.compat.test.ts",
+  "examples/auctions/test/deadlines.system.test.ts",
+  "examples/auctions/test/readme.system.test.ts",
+  "examples/kv/test/dashboard.system.test.ts",
   "examples/maelstrom/test/linearizability.system.test.ts",
+  "examples/maelstrom/test/program.system.test.ts",
   "examples/maelstrom/test/restart.system.test.ts",
+  "examples/nemesis/test/nemesis.search.test.ts",
+  "examples/orders/test/orders.system.test.ts",
+  "examples/playground/test/page.system.test.ts",
+  "examples/websocket/test/readme.system.test.ts",
+  // These test the project's own tools, or run a long build.
   "scripts/mutation/mutate.system.test.ts",
   "scripts/mutation/removals.system.test.ts",
   "scripts/pages/site.package.test.ts",
-  "test/stacks/next.package.test.ts"
+  "test/stacks/next.package.test.ts",
+  "test/wholenode/wholenode.bugs.search.test.ts"
 ]
 
 /** The one tier that runs a file. With all of its seeds, a sampled search is too long for the unit tier. */
