@@ -35,7 +35,7 @@ export class Probes extends Replicated.Service<Probes>()("test/Probes", {
     {
       Prototype: (state) => note(state, Object.getPrototypeOf(state.at) === Date.prototype ? "plain" : "derived"),
       NullDate: (state) => note(state, `${Date.now() && new Date(JSON.parse("null")).getTime()}`),
-      Draw: (state) => note(state, isRare() && isRare() ? "won" : "lost"),
+      Draw: (state) => note(state, isRare() ? "won" : "lost"),
       Cache: (state) => note({ ...state, name: Object.assign(new Name("ann"), { upper: "ANN" }) }, "cached"),
       Seen: ({ seen }) => seen.join(" ")
     }
